@@ -291,7 +291,11 @@ type AddJobsRequest struct {
 	// The name of the queue.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The 1 to 10,000 jobs to add.
-	Jobs          []*NewJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	Jobs []*NewJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// Set this when you repeat a call whose outcome is unknown: the time since the first such call began. The
+	// broker then adds only the jobs for which it would still recognize that call. The others get the error
+	// REQUEST_TIMED_OUT, and may or may not have been stored.
+	RetryAgeMs    int64 `protobuf:"varint,3,opt,name=retry_age_ms,json=retryAgeMs,proto3" json:"retry_age_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -338,6 +342,13 @@ func (x *AddJobsRequest) GetJobs() []*NewJob {
 		return x.Jobs
 	}
 	return nil
+}
+
+func (x *AddJobsRequest) GetRetryAgeMs() int64 {
+	if x != nil {
+		return x.RetryAgeMs
+	}
+	return 0
 }
 
 // The payload and options of a job to add.
@@ -696,7 +707,9 @@ func (x *AddJobResult) GetReplaced() bool {
 type AddFlowRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The jobs of the flow (a tree of jobs). The first job is the root.
-	Jobs          []*FlowJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	Jobs []*FlowJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// See `AddJobsRequest.retry_age_ms`.
+	RetryAgeMs    int64 `protobuf:"varint,2,opt,name=retry_age_ms,json=retryAgeMs,proto3" json:"retry_age_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -736,6 +749,13 @@ func (x *AddFlowRequest) GetJobs() []*FlowJob {
 		return x.Jobs
 	}
 	return nil
+}
+
+func (x *AddFlowRequest) GetRetryAgeMs() int64 {
+	if x != nil {
+		return x.RetryAgeMs
+	}
+	return 0
 }
 
 // A job in a flow, which is a tree of jobs in which each parent runs after its children.
@@ -2116,7 +2136,11 @@ func (*ProcessJobsResponse_Heartbeat) isProcessJobsResponse_Kind() {}
 type WorkerStarted struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The token names this worker in `WorkerResume`. It grants no permission.
-	ResumeToken   []byte `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	ResumeToken []byte `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// No other worker gets a job of this stream within this time after the last message that the broker has
+	// sent, unless the job is `lost`. A worker that has received nothing for that long should stop its jobs.
+	// Brokers of version 0.1.0 send 0.
+	HoldMs        int32 `protobuf:"varint,2,opt,name=hold_ms,json=holdMs,proto3" json:"hold_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2156,6 +2180,13 @@ func (x *WorkerStarted) GetResumeToken() []byte {
 		return x.ResumeToken
 	}
 	return nil
+}
+
+func (x *WorkerStarted) GetHoldMs() int32 {
+	if x != nil {
+		return x.HoldMs
+	}
+	return 0
 }
 
 // Confirms that the broker has processed results, so the worker no longer needs to keep them for a resume.
@@ -4397,14 +4428,420 @@ func (x *DiscardJobsResponse) GetCount() int64 {
 	return 0
 }
 
+// The request of PutRecurringJob.
+type PutRecurringJobRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The name of the schedule, which is unique in the queue.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The cron expression, as docs/guides/scheduled-records.md describes it.
+	Cron string `protobuf:"bytes,3,opt,name=cron,proto3" json:"cron,omitempty"`
+	// The time zone of the expression, as an IANA name such as `Europe/Berlin`. The default is UTC.
+	TimeZone string `protobuf:"bytes,4,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	// The job to add each time. It must not have `id`, `retry_id`, `revision` or a due time. With a `key`, a run
+	// waits until the previous one has ended.
+	Job           *NewJob `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutRecurringJobRequest) Reset() {
+	*x = PutRecurringJobRequest{}
+	mi := &file_tidemark_v1_queues_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutRecurringJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutRecurringJobRequest) ProtoMessage() {}
+
+func (x *PutRecurringJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_queues_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutRecurringJobRequest.ProtoReflect.Descriptor instead.
+func (*PutRecurringJobRequest) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *PutRecurringJobRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *PutRecurringJobRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PutRecurringJobRequest) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *PutRecurringJobRequest) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *PutRecurringJobRequest) GetJob() *NewJob {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+// The response of PutRecurringJob.
+type PutRecurringJobResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// When the next job is added, in milliseconds since the Unix epoch.
+	NextAtMs      int64 `protobuf:"varint,1,opt,name=next_at_ms,json=nextAtMs,proto3" json:"next_at_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutRecurringJobResponse) Reset() {
+	*x = PutRecurringJobResponse{}
+	mi := &file_tidemark_v1_queues_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutRecurringJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutRecurringJobResponse) ProtoMessage() {}
+
+func (x *PutRecurringJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_queues_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutRecurringJobResponse.ProtoReflect.Descriptor instead.
+func (*PutRecurringJobResponse) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *PutRecurringJobResponse) GetNextAtMs() int64 {
+	if x != nil {
+		return x.NextAtMs
+	}
+	return 0
+}
+
+// The request of DeleteRecurringJob.
+type DeleteRecurringJobRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The name of the schedule.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteRecurringJobRequest) Reset() {
+	*x = DeleteRecurringJobRequest{}
+	mi := &file_tidemark_v1_queues_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteRecurringJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteRecurringJobRequest) ProtoMessage() {}
+
+func (x *DeleteRecurringJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_queues_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteRecurringJobRequest.ProtoReflect.Descriptor instead.
+func (*DeleteRecurringJobRequest) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *DeleteRecurringJobRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *DeleteRecurringJobRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// The response of DeleteRecurringJob.
+type DeleteRecurringJobResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the queue had a schedule with this name.
+	Found         bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteRecurringJobResponse) Reset() {
+	*x = DeleteRecurringJobResponse{}
+	mi := &file_tidemark_v1_queues_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteRecurringJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteRecurringJobResponse) ProtoMessage() {}
+
+func (x *DeleteRecurringJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_queues_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteRecurringJobResponse.ProtoReflect.Descriptor instead.
+func (*DeleteRecurringJobResponse) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *DeleteRecurringJobResponse) GetFound() bool {
+	if x != nil {
+		return x.Found
+	}
+	return false
+}
+
+// The request of ListRecurringJobs.
+type ListRecurringJobsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the queue.
+	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// The `name` of the last schedule of the previous response.
+	After         string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRecurringJobsRequest) Reset() {
+	*x = ListRecurringJobsRequest{}
+	mi := &file_tidemark_v1_queues_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRecurringJobsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRecurringJobsRequest) ProtoMessage() {}
+
+func (x *ListRecurringJobsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_queues_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRecurringJobsRequest.ProtoReflect.Descriptor instead.
+func (*ListRecurringJobsRequest) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *ListRecurringJobsRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ListRecurringJobsRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+// The response of ListRecurringJobs.
+type ListRecurringJobsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 1,000 schedules, by name. Continue with `after` until a page is empty.
+	Schedules     []*RecurringJob `protobuf:"bytes,1,rep,name=schedules,proto3" json:"schedules,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRecurringJobsResponse) Reset() {
+	*x = ListRecurringJobsResponse{}
+	mi := &file_tidemark_v1_queues_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRecurringJobsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRecurringJobsResponse) ProtoMessage() {}
+
+func (x *ListRecurringJobsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_queues_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRecurringJobsResponse.ProtoReflect.Descriptor instead.
+func (*ListRecurringJobsResponse) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *ListRecurringJobsResponse) GetSchedules() []*RecurringJob {
+	if x != nil {
+		return x.Schedules
+	}
+	return nil
+}
+
+// A schedule that adds a job to its queue again and again.
+type RecurringJob struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the schedule.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The cron expression.
+	Cron string `protobuf:"bytes,2,opt,name=cron,proto3" json:"cron,omitempty"`
+	// The time zone of the expression.
+	TimeZone string `protobuf:"bytes,3,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	// When the next job is added, in milliseconds since the Unix epoch.
+	NextAtMs      int64 `protobuf:"varint,4,opt,name=next_at_ms,json=nextAtMs,proto3" json:"next_at_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecurringJob) Reset() {
+	*x = RecurringJob{}
+	mi := &file_tidemark_v1_queues_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecurringJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecurringJob) ProtoMessage() {}
+
+func (x *RecurringJob) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_queues_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecurringJob.ProtoReflect.Descriptor instead.
+func (*RecurringJob) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *RecurringJob) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RecurringJob) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *RecurringJob) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *RecurringJob) GetNextAtMs() int64 {
+	if x != nil {
+		return x.NextAtMs
+	}
+	return 0
+}
+
 var File_tidemark_v1_queues_proto protoreflect.FileDescriptor
 
 const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\n" +
-	"\x18tidemark/v1/queues.proto\x12\vtidemark.v1\x1a\x17tidemark/v1/types.proto\"O\n" +
+	"\x18tidemark/v1/queues.proto\x12\vtidemark.v1\x1a\x17tidemark/v1/types.proto\"q\n" +
 	"\x0eAddJobsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12'\n" +
-	"\x04jobs\x18\x02 \x03(\v2\x13.tidemark.v1.NewJobR\x04jobs\"\xa7\x04\n" +
+	"\x04jobs\x18\x02 \x03(\v2\x13.tidemark.v1.NewJobR\x04jobs\x12 \n" +
+	"\fretry_age_ms\x18\x03 \x01(\x03R\n" +
+	"retryAgeMs\"\xa7\x04\n" +
 	"\x06NewJob\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -4437,9 +4874,11 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x05error\x18\x01 \x01(\v2\x16.tidemark.v1.ItemErrorR\x05error\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1c\n" +
 	"\tduplicate\x18\x03 \x01(\bR\tduplicate\x12\x1a\n" +
-	"\breplaced\x18\x04 \x01(\bR\breplaced\":\n" +
+	"\breplaced\x18\x04 \x01(\bR\breplaced\"\\\n" +
 	"\x0eAddFlowRequest\x12(\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x14.tidemark.v1.FlowJobR\x04jobs\"\xaf\x01\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x14.tidemark.v1.FlowJobR\x04jobs\x12 \n" +
+	"\fretry_age_ms\x18\x02 \x01(\x03R\n" +
+	"retryAgeMs\"\xaf\x01\n" +
 	"\aFlowJob\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12%\n" +
 	"\x03job\x18\x02 \x01(\v2\x13.tidemark.v1.NewJobR\x03job\x12\x16\n" +
@@ -4528,9 +4967,10 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x04lost\x18\x04 \x01(\v2\x14.tidemark.v1.LostJobH\x00R\x04lost\x122\n" +
 	"\awarning\x18\x05 \x01(\v2\x16.tidemark.v1.ItemErrorH\x00R\awarning\x126\n" +
 	"\theartbeat\x18\x06 \x01(\v2\x16.tidemark.v1.HeartbeatH\x00R\theartbeatB\x06\n" +
-	"\x04kind\"2\n" +
+	"\x04kind\"K\n" +
 	"\rWorkerStarted\x12!\n" +
-	"\fresume_token\x18\x01 \x01(\fR\vresumeToken\"J\n" +
+	"\fresume_token\x18\x01 \x01(\fR\vresumeToken\x12\x17\n" +
+	"\ahold_ms\x18\x02 \x01(\x05R\x06holdMs\"J\n" +
 	"\x10ConfirmedResults\x126\n" +
 	"\aresults\x18\x01 \x03(\v2\x1c.tidemark.v1.ConfirmedResultR\aresults\"\xac\x01\n" +
 	"\x0fConfirmedResult\x12\x1f\n" +
@@ -4700,7 +5140,32 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"references\x12\x10\n" +
 	"\x03all\x18\x03 \x01(\bR\x03all\"+\n" +
 	"\x13DiscardJobsResponse\x12\x14\n" +
-	"\x05count\x18\x01 \x01(\x03R\x05count*\x8e\x01\n" +
+	"\x05count\x18\x01 \x01(\x03R\x05count\"\x9a\x01\n" +
+	"\x16PutRecurringJobRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04cron\x18\x03 \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\x04 \x01(\tR\btimeZone\x12%\n" +
+	"\x03job\x18\x05 \x01(\v2\x13.tidemark.v1.NewJobR\x03job\"7\n" +
+	"\x17PutRecurringJobResponse\x12\x1c\n" +
+	"\n" +
+	"next_at_ms\x18\x01 \x01(\x03R\bnextAtMs\"E\n" +
+	"\x19DeleteRecurringJobRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"2\n" +
+	"\x1aDeleteRecurringJobResponse\x12\x14\n" +
+	"\x05found\x18\x01 \x01(\bR\x05found\"F\n" +
+	"\x18ListRecurringJobsRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\"T\n" +
+	"\x19ListRecurringJobsResponse\x127\n" +
+	"\tschedules\x18\x01 \x03(\v2\x19.tidemark.v1.RecurringJobR\tschedules\"q\n" +
+	"\fRecurringJob\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\x03 \x01(\tR\btimeZone\x12\x1c\n" +
+	"\n" +
+	"next_at_ms\x18\x04 \x01(\x03R\bnextAtMs*\x8e\x01\n" +
 	"\n" +
 	"ChildState\x12\x1b\n" +
 	"\x17CHILD_STATE_UNSPECIFIED\x10\x00\x12\x19\n" +
@@ -4761,83 +5226,90 @@ func file_tidemark_v1_queues_proto_rawDescGZIP() []byte {
 }
 
 var file_tidemark_v1_queues_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_tidemark_v1_queues_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_tidemark_v1_queues_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_tidemark_v1_queues_proto_goTypes = []any{
-	(ChildState)(0),               // 0: tidemark.v1.ChildState
-	(QueueJobState)(0),            // 1: tidemark.v1.QueueJobState
-	(QueueJobEventType)(0),        // 2: tidemark.v1.QueueJobEventType
-	(CancelOutcome)(0),            // 3: tidemark.v1.CancelOutcome
-	(*AddJobsRequest)(nil),        // 4: tidemark.v1.AddJobsRequest
-	(*NewJob)(nil),                // 5: tidemark.v1.NewJob
-	(*AddJobsResponse)(nil),       // 6: tidemark.v1.AddJobsResponse
-	(*AddJobResult)(nil),          // 7: tidemark.v1.AddJobResult
-	(*AddFlowRequest)(nil),        // 8: tidemark.v1.AddFlowRequest
-	(*FlowJob)(nil),               // 9: tidemark.v1.FlowJob
-	(*AddFlowResponse)(nil),       // 10: tidemark.v1.AddFlowResponse
-	(*GetChildrenRequest)(nil),    // 11: tidemark.v1.GetChildrenRequest
-	(*GetChildrenResponse)(nil),   // 12: tidemark.v1.GetChildrenResponse
-	(*ChildInfo)(nil),             // 13: tidemark.v1.ChildInfo
-	(*ProcessJobsRequest)(nil),    // 14: tidemark.v1.ProcessJobsRequest
-	(*WorkerStart)(nil),           // 15: tidemark.v1.WorkerStart
-	(*WorkerResume)(nil),          // 16: tidemark.v1.WorkerResume
-	(*WorkerUpdate)(nil),          // 17: tidemark.v1.WorkerUpdate
-	(*JobReport)(nil),             // 18: tidemark.v1.JobReport
-	(*JobResult)(nil),             // 19: tidemark.v1.JobResult
-	(*CompleteJob)(nil),           // 20: tidemark.v1.CompleteJob
-	(*FailJob)(nil),               // 21: tidemark.v1.FailJob
-	(*ReleaseJob)(nil),            // 22: tidemark.v1.ReleaseJob
-	(*FollowUpJob)(nil),           // 23: tidemark.v1.FollowUpJob
-	(*FollowUpRecord)(nil),        // 24: tidemark.v1.FollowUpRecord
-	(*ProcessJobsResponse)(nil),   // 25: tidemark.v1.ProcessJobsResponse
-	(*WorkerStarted)(nil),         // 26: tidemark.v1.WorkerStarted
-	(*ConfirmedResults)(nil),      // 27: tidemark.v1.ConfirmedResults
-	(*ConfirmedResult)(nil),       // 28: tidemark.v1.ConfirmedResult
-	(*DeliveredJob)(nil),          // 29: tidemark.v1.DeliveredJob
-	(*LostJob)(nil),               // 30: tidemark.v1.LostJob
-	(*GetJobCountsRequest)(nil),   // 31: tidemark.v1.GetJobCountsRequest
-	(*GetJobCountsResponse)(nil),  // 32: tidemark.v1.GetJobCountsResponse
-	(*FindJobRequest)(nil),        // 33: tidemark.v1.FindJobRequest
-	(*FindJobResponse)(nil),       // 34: tidemark.v1.FindJobResponse
-	(*JobInfo)(nil),               // 35: tidemark.v1.JobInfo
-	(*JobParent)(nil),             // 36: tidemark.v1.JobParent
-	(*JobChildren)(nil),           // 37: tidemark.v1.JobChildren
-	(*AwaitedChild)(nil),          // 38: tidemark.v1.AwaitedChild
-	(*JobFailure)(nil),            // 39: tidemark.v1.JobFailure
-	(*WaitForJobRequest)(nil),     // 40: tidemark.v1.WaitForJobRequest
-	(*WaitForJobResponse)(nil),    // 41: tidemark.v1.WaitForJobResponse
-	(*WatchJobsRequest)(nil),      // 42: tidemark.v1.WatchJobsRequest
-	(*WatchJobsResponse)(nil),     // 43: tidemark.v1.WatchJobsResponse
-	(*WatchStarted)(nil),          // 44: tidemark.v1.WatchStarted
-	(*JobEventGap)(nil),           // 45: tidemark.v1.JobEventGap
-	(*QueueJobEvent)(nil),         // 46: tidemark.v1.QueueJobEvent
-	(*CancelJobRequest)(nil),      // 47: tidemark.v1.CancelJobRequest
-	(*CancelJobResponse)(nil),     // 48: tidemark.v1.CancelJobResponse
-	(*RunJobNowRequest)(nil),      // 49: tidemark.v1.RunJobNowRequest
-	(*RunJobNowResponse)(nil),     // 50: tidemark.v1.RunJobNowResponse
-	(*ListQueueJobsRequest)(nil),  // 51: tidemark.v1.ListQueueJobsRequest
-	(*ListQueueJobsResponse)(nil), // 52: tidemark.v1.ListQueueJobsResponse
-	(*ResendJobsRequest)(nil),     // 53: tidemark.v1.ResendJobsRequest
-	(*ResendJobsResponse)(nil),    // 54: tidemark.v1.ResendJobsResponse
-	(*DiscardJobsRequest)(nil),    // 55: tidemark.v1.DiscardJobsRequest
-	(*DiscardJobsResponse)(nil),   // 56: tidemark.v1.DiscardJobsResponse
-	(*Header)(nil),                // 57: tidemark.v1.Header
-	(*ItemError)(nil),             // 58: tidemark.v1.ItemError
-	(*Heartbeat)(nil),             // 59: tidemark.v1.Heartbeat
-	(*Liveness)(nil),              // 60: tidemark.v1.Liveness
+	(ChildState)(0),                    // 0: tidemark.v1.ChildState
+	(QueueJobState)(0),                 // 1: tidemark.v1.QueueJobState
+	(QueueJobEventType)(0),             // 2: tidemark.v1.QueueJobEventType
+	(CancelOutcome)(0),                 // 3: tidemark.v1.CancelOutcome
+	(*AddJobsRequest)(nil),             // 4: tidemark.v1.AddJobsRequest
+	(*NewJob)(nil),                     // 5: tidemark.v1.NewJob
+	(*AddJobsResponse)(nil),            // 6: tidemark.v1.AddJobsResponse
+	(*AddJobResult)(nil),               // 7: tidemark.v1.AddJobResult
+	(*AddFlowRequest)(nil),             // 8: tidemark.v1.AddFlowRequest
+	(*FlowJob)(nil),                    // 9: tidemark.v1.FlowJob
+	(*AddFlowResponse)(nil),            // 10: tidemark.v1.AddFlowResponse
+	(*GetChildrenRequest)(nil),         // 11: tidemark.v1.GetChildrenRequest
+	(*GetChildrenResponse)(nil),        // 12: tidemark.v1.GetChildrenResponse
+	(*ChildInfo)(nil),                  // 13: tidemark.v1.ChildInfo
+	(*ProcessJobsRequest)(nil),         // 14: tidemark.v1.ProcessJobsRequest
+	(*WorkerStart)(nil),                // 15: tidemark.v1.WorkerStart
+	(*WorkerResume)(nil),               // 16: tidemark.v1.WorkerResume
+	(*WorkerUpdate)(nil),               // 17: tidemark.v1.WorkerUpdate
+	(*JobReport)(nil),                  // 18: tidemark.v1.JobReport
+	(*JobResult)(nil),                  // 19: tidemark.v1.JobResult
+	(*CompleteJob)(nil),                // 20: tidemark.v1.CompleteJob
+	(*FailJob)(nil),                    // 21: tidemark.v1.FailJob
+	(*ReleaseJob)(nil),                 // 22: tidemark.v1.ReleaseJob
+	(*FollowUpJob)(nil),                // 23: tidemark.v1.FollowUpJob
+	(*FollowUpRecord)(nil),             // 24: tidemark.v1.FollowUpRecord
+	(*ProcessJobsResponse)(nil),        // 25: tidemark.v1.ProcessJobsResponse
+	(*WorkerStarted)(nil),              // 26: tidemark.v1.WorkerStarted
+	(*ConfirmedResults)(nil),           // 27: tidemark.v1.ConfirmedResults
+	(*ConfirmedResult)(nil),            // 28: tidemark.v1.ConfirmedResult
+	(*DeliveredJob)(nil),               // 29: tidemark.v1.DeliveredJob
+	(*LostJob)(nil),                    // 30: tidemark.v1.LostJob
+	(*GetJobCountsRequest)(nil),        // 31: tidemark.v1.GetJobCountsRequest
+	(*GetJobCountsResponse)(nil),       // 32: tidemark.v1.GetJobCountsResponse
+	(*FindJobRequest)(nil),             // 33: tidemark.v1.FindJobRequest
+	(*FindJobResponse)(nil),            // 34: tidemark.v1.FindJobResponse
+	(*JobInfo)(nil),                    // 35: tidemark.v1.JobInfo
+	(*JobParent)(nil),                  // 36: tidemark.v1.JobParent
+	(*JobChildren)(nil),                // 37: tidemark.v1.JobChildren
+	(*AwaitedChild)(nil),               // 38: tidemark.v1.AwaitedChild
+	(*JobFailure)(nil),                 // 39: tidemark.v1.JobFailure
+	(*WaitForJobRequest)(nil),          // 40: tidemark.v1.WaitForJobRequest
+	(*WaitForJobResponse)(nil),         // 41: tidemark.v1.WaitForJobResponse
+	(*WatchJobsRequest)(nil),           // 42: tidemark.v1.WatchJobsRequest
+	(*WatchJobsResponse)(nil),          // 43: tidemark.v1.WatchJobsResponse
+	(*WatchStarted)(nil),               // 44: tidemark.v1.WatchStarted
+	(*JobEventGap)(nil),                // 45: tidemark.v1.JobEventGap
+	(*QueueJobEvent)(nil),              // 46: tidemark.v1.QueueJobEvent
+	(*CancelJobRequest)(nil),           // 47: tidemark.v1.CancelJobRequest
+	(*CancelJobResponse)(nil),          // 48: tidemark.v1.CancelJobResponse
+	(*RunJobNowRequest)(nil),           // 49: tidemark.v1.RunJobNowRequest
+	(*RunJobNowResponse)(nil),          // 50: tidemark.v1.RunJobNowResponse
+	(*ListQueueJobsRequest)(nil),       // 51: tidemark.v1.ListQueueJobsRequest
+	(*ListQueueJobsResponse)(nil),      // 52: tidemark.v1.ListQueueJobsResponse
+	(*ResendJobsRequest)(nil),          // 53: tidemark.v1.ResendJobsRequest
+	(*ResendJobsResponse)(nil),         // 54: tidemark.v1.ResendJobsResponse
+	(*DiscardJobsRequest)(nil),         // 55: tidemark.v1.DiscardJobsRequest
+	(*DiscardJobsResponse)(nil),        // 56: tidemark.v1.DiscardJobsResponse
+	(*PutRecurringJobRequest)(nil),     // 57: tidemark.v1.PutRecurringJobRequest
+	(*PutRecurringJobResponse)(nil),    // 58: tidemark.v1.PutRecurringJobResponse
+	(*DeleteRecurringJobRequest)(nil),  // 59: tidemark.v1.DeleteRecurringJobRequest
+	(*DeleteRecurringJobResponse)(nil), // 60: tidemark.v1.DeleteRecurringJobResponse
+	(*ListRecurringJobsRequest)(nil),   // 61: tidemark.v1.ListRecurringJobsRequest
+	(*ListRecurringJobsResponse)(nil),  // 62: tidemark.v1.ListRecurringJobsResponse
+	(*RecurringJob)(nil),               // 63: tidemark.v1.RecurringJob
+	(*Header)(nil),                     // 64: tidemark.v1.Header
+	(*ItemError)(nil),                  // 65: tidemark.v1.ItemError
+	(*Heartbeat)(nil),                  // 66: tidemark.v1.Heartbeat
+	(*Liveness)(nil),                   // 67: tidemark.v1.Liveness
 }
 var file_tidemark_v1_queues_proto_depIdxs = []int32{
 	5,  // 0: tidemark.v1.AddJobsRequest.jobs:type_name -> tidemark.v1.NewJob
-	57, // 1: tidemark.v1.NewJob.headers:type_name -> tidemark.v1.Header
+	64, // 1: tidemark.v1.NewJob.headers:type_name -> tidemark.v1.Header
 	7,  // 2: tidemark.v1.AddJobsResponse.results:type_name -> tidemark.v1.AddJobResult
-	58, // 3: tidemark.v1.AddJobResult.error:type_name -> tidemark.v1.ItemError
+	65, // 3: tidemark.v1.AddJobResult.error:type_name -> tidemark.v1.ItemError
 	9,  // 4: tidemark.v1.AddFlowRequest.jobs:type_name -> tidemark.v1.FlowJob
 	5,  // 5: tidemark.v1.FlowJob.job:type_name -> tidemark.v1.NewJob
 	13, // 6: tidemark.v1.GetChildrenResponse.children:type_name -> tidemark.v1.ChildInfo
 	0,  // 7: tidemark.v1.ChildInfo.state:type_name -> tidemark.v1.ChildState
 	15, // 8: tidemark.v1.ProcessJobsRequest.start:type_name -> tidemark.v1.WorkerStart
 	17, // 9: tidemark.v1.ProcessJobsRequest.update:type_name -> tidemark.v1.WorkerUpdate
-	59, // 10: tidemark.v1.ProcessJobsRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
-	60, // 11: tidemark.v1.WorkerStart.liveness:type_name -> tidemark.v1.Liveness
+	66, // 10: tidemark.v1.ProcessJobsRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
+	67, // 11: tidemark.v1.WorkerStart.liveness:type_name -> tidemark.v1.Liveness
 	16, // 12: tidemark.v1.WorkerStart.resume:type_name -> tidemark.v1.WorkerResume
 	18, // 13: tidemark.v1.WorkerUpdate.reports:type_name -> tidemark.v1.JobReport
 	19, // 14: tidemark.v1.WorkerUpdate.results:type_name -> tidemark.v1.JobResult
@@ -4847,68 +5319,70 @@ var file_tidemark_v1_queues_proto_depIdxs = []int32{
 	23, // 18: tidemark.v1.CompleteJob.jobs:type_name -> tidemark.v1.FollowUpJob
 	24, // 19: tidemark.v1.CompleteJob.records:type_name -> tidemark.v1.FollowUpRecord
 	5,  // 20: tidemark.v1.FollowUpJob.job:type_name -> tidemark.v1.NewJob
-	57, // 21: tidemark.v1.FollowUpRecord.headers:type_name -> tidemark.v1.Header
+	64, // 21: tidemark.v1.FollowUpRecord.headers:type_name -> tidemark.v1.Header
 	26, // 22: tidemark.v1.ProcessJobsResponse.started:type_name -> tidemark.v1.WorkerStarted
 	29, // 23: tidemark.v1.ProcessJobsResponse.job:type_name -> tidemark.v1.DeliveredJob
 	27, // 24: tidemark.v1.ProcessJobsResponse.confirmed:type_name -> tidemark.v1.ConfirmedResults
 	30, // 25: tidemark.v1.ProcessJobsResponse.lost:type_name -> tidemark.v1.LostJob
-	58, // 26: tidemark.v1.ProcessJobsResponse.warning:type_name -> tidemark.v1.ItemError
-	59, // 27: tidemark.v1.ProcessJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	65, // 26: tidemark.v1.ProcessJobsResponse.warning:type_name -> tidemark.v1.ItemError
+	66, // 27: tidemark.v1.ProcessJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
 	28, // 28: tidemark.v1.ConfirmedResults.results:type_name -> tidemark.v1.ConfirmedResult
-	58, // 29: tidemark.v1.ConfirmedResult.error:type_name -> tidemark.v1.ItemError
-	57, // 30: tidemark.v1.DeliveredJob.headers:type_name -> tidemark.v1.Header
+	65, // 29: tidemark.v1.ConfirmedResult.error:type_name -> tidemark.v1.ItemError
+	64, // 30: tidemark.v1.DeliveredJob.headers:type_name -> tidemark.v1.Header
 	35, // 31: tidemark.v1.FindJobResponse.job:type_name -> tidemark.v1.JobInfo
 	1,  // 32: tidemark.v1.JobInfo.state:type_name -> tidemark.v1.QueueJobState
-	57, // 33: tidemark.v1.JobInfo.headers:type_name -> tidemark.v1.Header
+	64, // 33: tidemark.v1.JobInfo.headers:type_name -> tidemark.v1.Header
 	39, // 34: tidemark.v1.JobInfo.failures:type_name -> tidemark.v1.JobFailure
 	36, // 35: tidemark.v1.JobInfo.parent:type_name -> tidemark.v1.JobParent
 	37, // 36: tidemark.v1.JobInfo.children:type_name -> tidemark.v1.JobChildren
 	38, // 37: tidemark.v1.JobChildren.waiting_for:type_name -> tidemark.v1.AwaitedChild
 	1,  // 38: tidemark.v1.AwaitedChild.state:type_name -> tidemark.v1.QueueJobState
-	60, // 39: tidemark.v1.WaitForJobRequest.liveness:type_name -> tidemark.v1.Liveness
+	67, // 39: tidemark.v1.WaitForJobRequest.liveness:type_name -> tidemark.v1.Liveness
 	46, // 40: tidemark.v1.WaitForJobResponse.ended:type_name -> tidemark.v1.QueueJobEvent
-	59, // 41: tidemark.v1.WaitForJobResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
-	60, // 42: tidemark.v1.WatchJobsRequest.liveness:type_name -> tidemark.v1.Liveness
+	66, // 41: tidemark.v1.WaitForJobResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	67, // 42: tidemark.v1.WatchJobsRequest.liveness:type_name -> tidemark.v1.Liveness
 	44, // 43: tidemark.v1.WatchJobsResponse.started:type_name -> tidemark.v1.WatchStarted
 	46, // 44: tidemark.v1.WatchJobsResponse.event:type_name -> tidemark.v1.QueueJobEvent
 	45, // 45: tidemark.v1.WatchJobsResponse.gap:type_name -> tidemark.v1.JobEventGap
-	59, // 46: tidemark.v1.WatchJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	66, // 46: tidemark.v1.WatchJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
 	2,  // 47: tidemark.v1.QueueJobEvent.type:type_name -> tidemark.v1.QueueJobEventType
 	39, // 48: tidemark.v1.QueueJobEvent.failure:type_name -> tidemark.v1.JobFailure
 	3,  // 49: tidemark.v1.CancelJobResponse.outcome:type_name -> tidemark.v1.CancelOutcome
 	1,  // 50: tidemark.v1.ListQueueJobsRequest.state:type_name -> tidemark.v1.QueueJobState
 	35, // 51: tidemark.v1.ListQueueJobsResponse.jobs:type_name -> tidemark.v1.JobInfo
-	4,  // 52: tidemark.v1.QueueService.AddJobs:input_type -> tidemark.v1.AddJobsRequest
-	8,  // 53: tidemark.v1.QueueService.AddFlow:input_type -> tidemark.v1.AddFlowRequest
-	11, // 54: tidemark.v1.QueueService.GetChildren:input_type -> tidemark.v1.GetChildrenRequest
-	14, // 55: tidemark.v1.QueueService.ProcessJobs:input_type -> tidemark.v1.ProcessJobsRequest
-	31, // 56: tidemark.v1.QueueService.GetJobCounts:input_type -> tidemark.v1.GetJobCountsRequest
-	33, // 57: tidemark.v1.QueueService.FindJob:input_type -> tidemark.v1.FindJobRequest
-	40, // 58: tidemark.v1.QueueService.WaitForJob:input_type -> tidemark.v1.WaitForJobRequest
-	42, // 59: tidemark.v1.QueueService.WatchJobs:input_type -> tidemark.v1.WatchJobsRequest
-	47, // 60: tidemark.v1.QueueService.CancelJob:input_type -> tidemark.v1.CancelJobRequest
-	49, // 61: tidemark.v1.QueueService.RunJobNow:input_type -> tidemark.v1.RunJobNowRequest
-	51, // 62: tidemark.v1.QueueService.ListQueueJobs:input_type -> tidemark.v1.ListQueueJobsRequest
-	53, // 63: tidemark.v1.QueueService.ResendJobs:input_type -> tidemark.v1.ResendJobsRequest
-	55, // 64: tidemark.v1.QueueService.DiscardJobs:input_type -> tidemark.v1.DiscardJobsRequest
-	6,  // 65: tidemark.v1.QueueService.AddJobs:output_type -> tidemark.v1.AddJobsResponse
-	10, // 66: tidemark.v1.QueueService.AddFlow:output_type -> tidemark.v1.AddFlowResponse
-	12, // 67: tidemark.v1.QueueService.GetChildren:output_type -> tidemark.v1.GetChildrenResponse
-	25, // 68: tidemark.v1.QueueService.ProcessJobs:output_type -> tidemark.v1.ProcessJobsResponse
-	32, // 69: tidemark.v1.QueueService.GetJobCounts:output_type -> tidemark.v1.GetJobCountsResponse
-	34, // 70: tidemark.v1.QueueService.FindJob:output_type -> tidemark.v1.FindJobResponse
-	41, // 71: tidemark.v1.QueueService.WaitForJob:output_type -> tidemark.v1.WaitForJobResponse
-	43, // 72: tidemark.v1.QueueService.WatchJobs:output_type -> tidemark.v1.WatchJobsResponse
-	48, // 73: tidemark.v1.QueueService.CancelJob:output_type -> tidemark.v1.CancelJobResponse
-	50, // 74: tidemark.v1.QueueService.RunJobNow:output_type -> tidemark.v1.RunJobNowResponse
-	52, // 75: tidemark.v1.QueueService.ListQueueJobs:output_type -> tidemark.v1.ListQueueJobsResponse
-	54, // 76: tidemark.v1.QueueService.ResendJobs:output_type -> tidemark.v1.ResendJobsResponse
-	56, // 77: tidemark.v1.QueueService.DiscardJobs:output_type -> tidemark.v1.DiscardJobsResponse
-	65, // [65:78] is the sub-list for method output_type
-	52, // [52:65] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	5,  // 52: tidemark.v1.PutRecurringJobRequest.job:type_name -> tidemark.v1.NewJob
+	63, // 53: tidemark.v1.ListRecurringJobsResponse.schedules:type_name -> tidemark.v1.RecurringJob
+	4,  // 54: tidemark.v1.QueueService.AddJobs:input_type -> tidemark.v1.AddJobsRequest
+	8,  // 55: tidemark.v1.QueueService.AddFlow:input_type -> tidemark.v1.AddFlowRequest
+	11, // 56: tidemark.v1.QueueService.GetChildren:input_type -> tidemark.v1.GetChildrenRequest
+	14, // 57: tidemark.v1.QueueService.ProcessJobs:input_type -> tidemark.v1.ProcessJobsRequest
+	31, // 58: tidemark.v1.QueueService.GetJobCounts:input_type -> tidemark.v1.GetJobCountsRequest
+	33, // 59: tidemark.v1.QueueService.FindJob:input_type -> tidemark.v1.FindJobRequest
+	40, // 60: tidemark.v1.QueueService.WaitForJob:input_type -> tidemark.v1.WaitForJobRequest
+	42, // 61: tidemark.v1.QueueService.WatchJobs:input_type -> tidemark.v1.WatchJobsRequest
+	47, // 62: tidemark.v1.QueueService.CancelJob:input_type -> tidemark.v1.CancelJobRequest
+	49, // 63: tidemark.v1.QueueService.RunJobNow:input_type -> tidemark.v1.RunJobNowRequest
+	51, // 64: tidemark.v1.QueueService.ListQueueJobs:input_type -> tidemark.v1.ListQueueJobsRequest
+	53, // 65: tidemark.v1.QueueService.ResendJobs:input_type -> tidemark.v1.ResendJobsRequest
+	55, // 66: tidemark.v1.QueueService.DiscardJobs:input_type -> tidemark.v1.DiscardJobsRequest
+	6,  // 67: tidemark.v1.QueueService.AddJobs:output_type -> tidemark.v1.AddJobsResponse
+	10, // 68: tidemark.v1.QueueService.AddFlow:output_type -> tidemark.v1.AddFlowResponse
+	12, // 69: tidemark.v1.QueueService.GetChildren:output_type -> tidemark.v1.GetChildrenResponse
+	25, // 70: tidemark.v1.QueueService.ProcessJobs:output_type -> tidemark.v1.ProcessJobsResponse
+	32, // 71: tidemark.v1.QueueService.GetJobCounts:output_type -> tidemark.v1.GetJobCountsResponse
+	34, // 72: tidemark.v1.QueueService.FindJob:output_type -> tidemark.v1.FindJobResponse
+	41, // 73: tidemark.v1.QueueService.WaitForJob:output_type -> tidemark.v1.WaitForJobResponse
+	43, // 74: tidemark.v1.QueueService.WatchJobs:output_type -> tidemark.v1.WatchJobsResponse
+	48, // 75: tidemark.v1.QueueService.CancelJob:output_type -> tidemark.v1.CancelJobResponse
+	50, // 76: tidemark.v1.QueueService.RunJobNow:output_type -> tidemark.v1.RunJobNowResponse
+	52, // 77: tidemark.v1.QueueService.ListQueueJobs:output_type -> tidemark.v1.ListQueueJobsResponse
+	54, // 78: tidemark.v1.QueueService.ResendJobs:output_type -> tidemark.v1.ResendJobsResponse
+	56, // 79: tidemark.v1.QueueService.DiscardJobs:output_type -> tidemark.v1.DiscardJobsResponse
+	67, // [67:80] is the sub-list for method output_type
+	54, // [54:67] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_tidemark_v1_queues_proto_init() }
@@ -4965,7 +5439,7 @@ func file_tidemark_v1_queues_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_tidemark_v1_queues_proto_rawDesc), len(file_tidemark_v1_queues_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   53,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1575,7 +1575,13 @@ type ReceivedRecord struct {
 	Headers []*Header `protobuf:"bytes,8,rep,name=headers,proto3" json:"headers,omitempty"`
 	// If this is above 0, the record exceeds `max_message_bytes`, and its key, value and headers were left out.
 	// It is not a tombstone. ReadRecords returns the content with this value as `max_message_bytes`.
-	OmittedBytes  int64 `protobuf:"varint,9,opt,name=omitted_bytes,json=omittedBytes,proto3" json:"omitted_bytes,omitempty"`
+	OmittedBytes int64 `protobuf:"varint,9,opt,name=omitted_bytes,json=omittedBytes,proto3" json:"omitted_bytes,omitempty"`
+	// Only with `ConsumeJoin.count_attempts`: how many attempts of any member have failed, timed out or crashed.
+	// If the record has no attempt left, store its dead letter and acknowledge it.
+	UsedAttempts int32 `protobuf:"varint,10,opt,name=used_attempts,json=usedAttempts,proto3" json:"used_attempts,omitempty"`
+	// Only with `ConsumeJoin.count_attempts`: the record may have crashed an earlier member. Process it while no
+	// other record is being processed, and only after the broker has confirmed a report with `begun`.
+	Suspect       bool `protobuf:"varint,11,opt,name=suspect,proto3" json:"suspect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1671,6 +1677,20 @@ func (x *ReceivedRecord) GetOmittedBytes() int64 {
 		return x.OmittedBytes
 	}
 	return 0
+}
+
+func (x *ReceivedRecord) GetUsedAttempts() int32 {
+	if x != nil {
+		return x.UsedAttempts
+	}
+	return 0
+}
+
+func (x *ReceivedRecord) GetSuspect() bool {
+	if x != nil {
+		return x.Suspect
+	}
+	return false
 }
 
 // Signals that the stream has sent all records that existed when it began to read its partitions.
@@ -1802,6 +1822,7 @@ type ConsumeRecordsRequest struct {
 	//	*ConsumeRecordsRequest_Heartbeat
 	//	*ConsumeRecordsRequest_Release
 	//	*ConsumeRecordsRequest_Pause
+	//	*ConsumeRecordsRequest_Attempt
 	Kind          isConsumeRecordsRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1889,6 +1910,15 @@ func (x *ConsumeRecordsRequest) GetPause() *ConsumerPartitions {
 	return nil
 }
 
+func (x *ConsumeRecordsRequest) GetAttempt() *AttemptReport {
+	if x != nil {
+		if x, ok := x.Kind.(*ConsumeRecordsRequest_Attempt); ok {
+			return x.Attempt
+		}
+	}
+	return nil
+}
+
 type isConsumeRecordsRequest_Kind interface {
 	isConsumeRecordsRequest_Kind()
 }
@@ -1923,6 +1953,12 @@ type ConsumeRecordsRequest_Pause struct {
 	Pause *ConsumerPartitions `protobuf:"bytes,5,opt,name=pause,proto3,oneof"`
 }
 
+type ConsumeRecordsRequest_Attempt struct {
+	// Only with `ConsumeJoin.count_attempts`: reports an attempt. The broker responds with `attempt_stored`,
+	// or with `lost` if the record no longer belongs to the client.
+	Attempt *AttemptReport `protobuf:"bytes,6,opt,name=attempt,proto3,oneof"`
+}
+
 func (*ConsumeRecordsRequest_Join) isConsumeRecordsRequest_Kind() {}
 
 func (*ConsumeRecordsRequest_Acknowledge) isConsumeRecordsRequest_Kind() {}
@@ -1932,6 +1968,232 @@ func (*ConsumeRecordsRequest_Heartbeat) isConsumeRecordsRequest_Kind() {}
 func (*ConsumeRecordsRequest_Release) isConsumeRecordsRequest_Kind() {}
 
 func (*ConsumeRecordsRequest_Pause) isConsumeRecordsRequest_Kind() {}
+
+func (*ConsumeRecordsRequest_Attempt) isConsumeRecordsRequest_Kind() {}
+
+// An attempt for the oldest unacknowledged record of a partition. Acknowledge the records before it first. A
+// report can be repeated, and one without a response must be sent again after a resume.
+type AttemptReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The `ReceivedRecord.delivery_id` of the record.
+	DeliveryId []byte `protobuf:"bytes,1,opt,name=delivery_id,json=deliveryId,proto3" json:"delivery_id,omitempty"`
+	// The number of the attempt, from 1 to 100. It becomes the record's `used_attempts`.
+	Attempt int32 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Types that are valid to be assigned to Event:
+	//
+	//	*AttemptReport_Begun
+	//	*AttemptReport_Failed
+	//	*AttemptReport_Postponed
+	//	*AttemptReport_TimedOut
+	Event         isAttemptReport_Event `protobuf_oneof:"event"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttemptReport) Reset() {
+	*x = AttemptReport{}
+	mi := &file_tidemark_v1_records_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttemptReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttemptReport) ProtoMessage() {}
+
+func (x *AttemptReport) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_records_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttemptReport.ProtoReflect.Descriptor instead.
+func (*AttemptReport) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *AttemptReport) GetDeliveryId() []byte {
+	if x != nil {
+		return x.DeliveryId
+	}
+	return nil
+}
+
+func (x *AttemptReport) GetAttempt() int32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *AttemptReport) GetEvent() isAttemptReport_Event {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+func (x *AttemptReport) GetBegun() *AttemptBegun {
+	if x != nil {
+		if x, ok := x.Event.(*AttemptReport_Begun); ok {
+			return x.Begun
+		}
+	}
+	return nil
+}
+
+func (x *AttemptReport) GetFailed() *AttemptDelay {
+	if x != nil {
+		if x, ok := x.Event.(*AttemptReport_Failed); ok {
+			return x.Failed
+		}
+	}
+	return nil
+}
+
+func (x *AttemptReport) GetPostponed() *AttemptDelay {
+	if x != nil {
+		if x, ok := x.Event.(*AttemptReport_Postponed); ok {
+			return x.Postponed
+		}
+	}
+	return nil
+}
+
+func (x *AttemptReport) GetTimedOut() *AttemptDelay {
+	if x != nil {
+		if x, ok := x.Event.(*AttemptReport_TimedOut); ok {
+			return x.TimedOut
+		}
+	}
+	return nil
+}
+
+type isAttemptReport_Event interface {
+	isAttemptReport_Event()
+}
+
+type AttemptReport_Begun struct {
+	// The attempt is about to begin. It stays used only if the member crashes. A release, a revocation or a
+	// closed stream takes it back, and so does the `postponed` report.
+	Begun *AttemptBegun `protobuf:"bytes,3,opt,name=begun,proto3,oneof"`
+}
+
+type AttemptReport_Failed struct {
+	// The attempt has failed. The client keeps the record and waits for the delay itself, usually with a
+	// `pause`. A member that takes the partition over gets no record of it before the delay has passed.
+	Failed *AttemptDelay `protobuf:"bytes,4,opt,name=failed,proto3,oneof"`
+}
+
+type AttemptReport_Postponed struct {
+	// Like `failed`, but the attempt is not used.
+	Postponed *AttemptDelay `protobuf:"bytes,5,opt,name=postponed,proto3,oneof"`
+}
+
+type AttemptReport_TimedOut struct {
+	// The attempt has failed, and its handler is still running. The broker revokes the partition as `lost`, and
+	// the group gives it to another member if there is one. It is delivered again after the delay.
+	TimedOut *AttemptDelay `protobuf:"bytes,6,opt,name=timed_out,json=timedOut,proto3,oneof"`
+}
+
+func (*AttemptReport_Begun) isAttemptReport_Event() {}
+
+func (*AttemptReport_Failed) isAttemptReport_Event() {}
+
+func (*AttemptReport_Postponed) isAttemptReport_Event() {}
+
+func (*AttemptReport_TimedOut) isAttemptReport_Event() {}
+
+// Announces an attempt.
+type AttemptBegun struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttemptBegun) Reset() {
+	*x = AttemptBegun{}
+	mi := &file_tidemark_v1_records_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttemptBegun) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttemptBegun) ProtoMessage() {}
+
+func (x *AttemptBegun) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_records_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttemptBegun.ProtoReflect.Descriptor instead.
+func (*AttemptBegun) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{24}
+}
+
+// The time until the next attempt.
+type AttemptDelay struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The delay is at most 7 days.
+	DelayMs       int32 `protobuf:"varint,1,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AttemptDelay) Reset() {
+	*x = AttemptDelay{}
+	mi := &file_tidemark_v1_records_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AttemptDelay) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AttemptDelay) ProtoMessage() {}
+
+func (x *AttemptDelay) ProtoReflect() protoreflect.Message {
+	mi := &file_tidemark_v1_records_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AttemptDelay.ProtoReflect.Descriptor instead.
+func (*AttemptDelay) Descriptor() ([]byte, []int) {
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *AttemptDelay) GetDelayMs() int32 {
+	if x != nil {
+		return x.DelayMs
+	}
+	return 0
+}
 
 // A list of partitions of a consumer's topics.
 type ConsumerPartitions struct {
@@ -1944,7 +2206,7 @@ type ConsumerPartitions struct {
 
 func (x *ConsumerPartitions) Reset() {
 	*x = ConsumerPartitions{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[23]
+	mi := &file_tidemark_v1_records_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1956,7 +2218,7 @@ func (x *ConsumerPartitions) String() string {
 func (*ConsumerPartitions) ProtoMessage() {}
 
 func (x *ConsumerPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[23]
+	mi := &file_tidemark_v1_records_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1969,7 +2231,7 @@ func (x *ConsumerPartitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumerPartitions.ProtoReflect.Descriptor instead.
 func (*ConsumerPartitions) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{23}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ConsumerPartitions) GetPartitions() []*ConsumerPartition {
@@ -1992,7 +2254,7 @@ type ConsumerPartition struct {
 
 func (x *ConsumerPartition) Reset() {
 	*x = ConsumerPartition{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[24]
+	mi := &file_tidemark_v1_records_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +2266,7 @@ func (x *ConsumerPartition) String() string {
 func (*ConsumerPartition) ProtoMessage() {}
 
 func (x *ConsumerPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[24]
+	mi := &file_tidemark_v1_records_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +2279,7 @@ func (x *ConsumerPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumerPartition.ProtoReflect.Descriptor instead.
 func (*ConsumerPartition) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{24}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ConsumerPartition) GetTopic() string {
@@ -2045,7 +2307,7 @@ type DeliveryIds struct {
 
 func (x *DeliveryIds) Reset() {
 	*x = DeliveryIds{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[25]
+	mi := &file_tidemark_v1_records_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2057,7 +2319,7 @@ func (x *DeliveryIds) String() string {
 func (*DeliveryIds) ProtoMessage() {}
 
 func (x *DeliveryIds) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[25]
+	mi := &file_tidemark_v1_records_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2070,7 +2332,7 @@ func (x *DeliveryIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveryIds.ProtoReflect.Descriptor instead.
 func (*DeliveryIds) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{25}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeliveryIds) GetDeliveryIds() [][]byte {
@@ -2131,14 +2393,21 @@ type ConsumeJoin struct {
 	// means the next one.
 	StreamNumber int32 `protobuf:"varint,16,opt,name=stream_number,json=streamNumber,proto3" json:"stream_number,omitempty"`
 	// The partitions that are paused from the start. To resume, repeat the list of the last `pause`.
-	Paused        []*ConsumerPartition `protobuf:"bytes,17,rep,name=paused,proto3" json:"paused,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Paused []*ConsumerPartition `protobuf:"bytes,17,rep,name=paused,proto3" json:"paused,omitempty"`
+	// The group keeps the number of each record's attempts with its committed offset, so that the number
+	// outlasts crashes and rebalances. See `ReceivedRecord.used_attempts`, `suspect` and `AttemptReport`.
+	CountAttempts bool `protobuf:"varint,18,opt,name=count_attempts,json=countAttempts,proto3" json:"count_attempts,omitempty"`
+	// How long the client may have records of one partition without acknowledging any of them. It then loses
+	// only that partition, as after `AttemptReport.timed_out`, and gets a `warning`. The maximum is a day, and 0
+	// means no such limit.
+	PartitionTimeoutMs int32 `protobuf:"varint,19,opt,name=partition_timeout_ms,json=partitionTimeoutMs,proto3" json:"partition_timeout_ms,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ConsumeJoin) Reset() {
 	*x = ConsumeJoin{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[26]
+	mi := &file_tidemark_v1_records_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2150,7 +2419,7 @@ func (x *ConsumeJoin) String() string {
 func (*ConsumeJoin) ProtoMessage() {}
 
 func (x *ConsumeJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[26]
+	mi := &file_tidemark_v1_records_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2163,7 +2432,7 @@ func (x *ConsumeJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeJoin.ProtoReflect.Descriptor instead.
 func (*ConsumeJoin) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{26}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ConsumeJoin) GetGroup() string {
@@ -2278,6 +2547,20 @@ func (x *ConsumeJoin) GetPaused() []*ConsumerPartition {
 	return nil
 }
 
+func (x *ConsumeJoin) GetCountAttempts() bool {
+	if x != nil {
+		return x.CountAttempts
+	}
+	return false
+}
+
+func (x *ConsumeJoin) GetPartitionTimeoutMs() int32 {
+	if x != nil {
+		return x.PartitionTimeoutMs
+	}
+	return 0
+}
+
 // A message from the broker on the stream of ConsumeRecords.
 type ConsumeRecordsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2295,6 +2578,7 @@ type ConsumeRecordsResponse struct {
 	//	*ConsumeRecordsResponse_Warning
 	//	*ConsumeRecordsResponse_Heartbeat
 	//	*ConsumeRecordsResponse_Recalled
+	//	*ConsumeRecordsResponse_AttemptStored
 	Kind          isConsumeRecordsResponse_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2302,7 +2586,7 @@ type ConsumeRecordsResponse struct {
 
 func (x *ConsumeRecordsResponse) Reset() {
 	*x = ConsumeRecordsResponse{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[27]
+	mi := &file_tidemark_v1_records_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2314,7 +2598,7 @@ func (x *ConsumeRecordsResponse) String() string {
 func (*ConsumeRecordsResponse) ProtoMessage() {}
 
 func (x *ConsumeRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[27]
+	mi := &file_tidemark_v1_records_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2327,7 +2611,7 @@ func (x *ConsumeRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeRecordsResponse.ProtoReflect.Descriptor instead.
 func (*ConsumeRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{27}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ConsumeRecordsResponse) GetKind() isConsumeRecordsResponse_Kind {
@@ -2445,6 +2729,15 @@ func (x *ConsumeRecordsResponse) GetRecalled() *ConsumerPartitions {
 	return nil
 }
 
+func (x *ConsumeRecordsResponse) GetAttemptStored() *AttemptReport {
+	if x != nil {
+		if x, ok := x.Kind.(*ConsumeRecordsResponse_AttemptStored); ok {
+			return x.AttemptStored
+		}
+	}
+	return nil
+}
+
 type isConsumeRecordsResponse_Kind interface {
 	isConsumeRecordsResponse_Kind()
 }
@@ -2514,6 +2807,11 @@ type ConsumeRecordsResponse_Recalled struct {
 	Recalled *ConsumerPartitions `protobuf:"bytes,12,opt,name=recalled,proto3,oneof"`
 }
 
+type ConsumeRecordsResponse_AttemptStored struct {
+	// The report that the broker has stored.
+	AttemptStored *AttemptReport `protobuf:"bytes,13,opt,name=attempt_stored,json=attemptStored,proto3,oneof"`
+}
+
 func (*ConsumeRecordsResponse_Joined) isConsumeRecordsResponse_Kind() {}
 
 func (*ConsumeRecordsResponse_Records) isConsumeRecordsResponse_Kind() {}
@@ -2538,18 +2836,23 @@ func (*ConsumeRecordsResponse_Heartbeat) isConsumeRecordsResponse_Kind() {}
 
 func (*ConsumeRecordsResponse_Recalled) isConsumeRecordsResponse_Kind() {}
 
+func (*ConsumeRecordsResponse_AttemptStored) isConsumeRecordsResponse_Kind() {}
+
 // Confirms that the consumer is a member of its group.
 type ConsumerJoined struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The token that identifies the consumer in `ConsumeJoin.resume_token` and in CommitTransaction.
-	ResumeToken   []byte `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ResumeToken []byte `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// The broker has accepted `ConsumeJoin.count_attempts`. Send no `AttemptReport` on a stream without this,
+	// because brokers of version 0.1.0 do not know it.
+	CountsAttempts bool `protobuf:"varint,2,opt,name=counts_attempts,json=countsAttempts,proto3" json:"counts_attempts,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ConsumerJoined) Reset() {
 	*x = ConsumerJoined{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[28]
+	mi := &file_tidemark_v1_records_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2864,7 @@ func (x *ConsumerJoined) String() string {
 func (*ConsumerJoined) ProtoMessage() {}
 
 func (x *ConsumerJoined) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[28]
+	mi := &file_tidemark_v1_records_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2877,7 @@ func (x *ConsumerJoined) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumerJoined.ProtoReflect.Descriptor instead.
 func (*ConsumerJoined) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{28}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ConsumerJoined) GetResumeToken() []byte {
@@ -2582,6 +2885,13 @@ func (x *ConsumerJoined) GetResumeToken() []byte {
 		return x.ResumeToken
 	}
 	return nil
+}
+
+func (x *ConsumerJoined) GetCountsAttempts() bool {
+	if x != nil {
+		return x.CountsAttempts
+	}
+	return false
 }
 
 // Partitions that the group has newly assigned to the consumer.
@@ -2595,7 +2905,7 @@ type AssignedPartitions struct {
 
 func (x *AssignedPartitions) Reset() {
 	*x = AssignedPartitions{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[29]
+	mi := &file_tidemark_v1_records_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2607,7 +2917,7 @@ func (x *AssignedPartitions) String() string {
 func (*AssignedPartitions) ProtoMessage() {}
 
 func (x *AssignedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[29]
+	mi := &file_tidemark_v1_records_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2620,7 +2930,7 @@ func (x *AssignedPartitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedPartitions.ProtoReflect.Descriptor instead.
 func (*AssignedPartitions) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{29}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AssignedPartitions) GetPositions() []*RecordPosition {
@@ -2645,7 +2955,7 @@ type RevokedPartitions struct {
 
 func (x *RevokedPartitions) Reset() {
 	*x = RevokedPartitions{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[30]
+	mi := &file_tidemark_v1_records_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2967,7 @@ func (x *RevokedPartitions) String() string {
 func (*RevokedPartitions) ProtoMessage() {}
 
 func (x *RevokedPartitions) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[30]
+	mi := &file_tidemark_v1_records_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2980,7 @@ func (x *RevokedPartitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokedPartitions.ProtoReflect.Descriptor instead.
 func (*RevokedPartitions) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{30}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RevokedPartitions) GetPositions() []*RecordPosition {
@@ -2700,7 +3010,7 @@ type LostDeliveries struct {
 
 func (x *LostDeliveries) Reset() {
 	*x = LostDeliveries{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[31]
+	mi := &file_tidemark_v1_records_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +3022,7 @@ func (x *LostDeliveries) String() string {
 func (*LostDeliveries) ProtoMessage() {}
 
 func (x *LostDeliveries) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[31]
+	mi := &file_tidemark_v1_records_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +3035,7 @@ func (x *LostDeliveries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostDeliveries.ProtoReflect.Descriptor instead.
 func (*LostDeliveries) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{31}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LostDeliveries) GetDeliveryIds() [][]byte {
@@ -2753,7 +3063,7 @@ type TopicDeleted struct {
 
 func (x *TopicDeleted) Reset() {
 	*x = TopicDeleted{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[32]
+	mi := &file_tidemark_v1_records_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2765,7 +3075,7 @@ func (x *TopicDeleted) String() string {
 func (*TopicDeleted) ProtoMessage() {}
 
 func (x *TopicDeleted) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[32]
+	mi := &file_tidemark_v1_records_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2778,7 +3088,7 @@ func (x *TopicDeleted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicDeleted.ProtoReflect.Descriptor instead.
 func (*TopicDeleted) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{32}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TopicDeleted) GetTopic() string {
@@ -2809,7 +3119,7 @@ type CommitTransactionRequest struct {
 
 func (x *CommitTransactionRequest) Reset() {
 	*x = CommitTransactionRequest{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[33]
+	mi := &file_tidemark_v1_records_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2821,7 +3131,7 @@ func (x *CommitTransactionRequest) String() string {
 func (*CommitTransactionRequest) ProtoMessage() {}
 
 func (x *CommitTransactionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[33]
+	mi := &file_tidemark_v1_records_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2834,7 +3144,7 @@ func (x *CommitTransactionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitTransactionRequest.ProtoReflect.Descriptor instead.
 func (*CommitTransactionRequest) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{33}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CommitTransactionRequest) GetWrites() []*TopicRecords {
@@ -2908,7 +3218,7 @@ type ConsumedRecords struct {
 
 func (x *ConsumedRecords) Reset() {
 	*x = ConsumedRecords{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[34]
+	mi := &file_tidemark_v1_records_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +3230,7 @@ func (x *ConsumedRecords) String() string {
 func (*ConsumedRecords) ProtoMessage() {}
 
 func (x *ConsumedRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[34]
+	mi := &file_tidemark_v1_records_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +3243,7 @@ func (x *ConsumedRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumedRecords.ProtoReflect.Descriptor instead.
 func (*ConsumedRecords) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{34}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ConsumedRecords) GetResumeToken() []byte {
@@ -2967,7 +3277,7 @@ type TransactionSequence struct {
 
 func (x *TransactionSequence) Reset() {
 	*x = TransactionSequence{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[35]
+	mi := &file_tidemark_v1_records_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2979,7 +3289,7 @@ func (x *TransactionSequence) String() string {
 func (*TransactionSequence) ProtoMessage() {}
 
 func (x *TransactionSequence) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[35]
+	mi := &file_tidemark_v1_records_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2992,7 +3302,7 @@ func (x *TransactionSequence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactionSequence.ProtoReflect.Descriptor instead.
 func (*TransactionSequence) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{35}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *TransactionSequence) GetTransactionalId() string {
@@ -3022,7 +3332,7 @@ type CommitTransactionResponse struct {
 
 func (x *CommitTransactionResponse) Reset() {
 	*x = CommitTransactionResponse{}
-	mi := &file_tidemark_v1_records_proto_msgTypes[36]
+	mi := &file_tidemark_v1_records_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3034,7 +3344,7 @@ func (x *CommitTransactionResponse) String() string {
 func (*CommitTransactionResponse) ProtoMessage() {}
 
 func (x *CommitTransactionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_tidemark_v1_records_proto_msgTypes[36]
+	mi := &file_tidemark_v1_records_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3047,7 +3357,7 @@ func (x *CommitTransactionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitTransactionResponse.ProtoReflect.Descriptor instead.
 func (*CommitTransactionResponse) Descriptor() ([]byte, []int) {
-	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{36}
+	return file_tidemark_v1_records_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CommitTransactionResponse) GetDuplicate() bool {
@@ -3164,7 +3474,7 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\x0fReceivedRecords\x125\n" +
 	"\arecords\x18\x01 \x03(\v2\x1b.tidemark.v1.ReceivedRecordR\arecords\x12\x1f\n" +
 	"\vdelivery_id\x18\x02 \x01(\fR\n" +
-	"deliveryId\"\xb8\x02\n" +
+	"deliveryId\"\xf7\x02\n" +
 	"\x0eReceivedRecord\x12\x1f\n" +
 	"\vdelivery_id\x18\x01 \x01(\fR\n" +
 	"deliveryId\x12\x14\n" +
@@ -3175,7 +3485,10 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\x03key\x18\x06 \x01(\fH\x00R\x03key\x88\x01\x01\x12\x19\n" +
 	"\x05value\x18\a \x01(\fH\x01R\x05value\x88\x01\x01\x12-\n" +
 	"\aheaders\x18\b \x03(\v2\x13.tidemark.v1.HeaderR\aheaders\x12#\n" +
-	"\romitted_bytes\x18\t \x01(\x03R\fomittedBytesB\x06\n" +
+	"\romitted_bytes\x18\t \x01(\x03R\fomittedBytes\x12#\n" +
+	"\rused_attempts\x18\n" +
+	" \x01(\x05R\fusedAttempts\x12\x18\n" +
+	"\asuspect\x18\v \x01(\bR\asuspectB\x06\n" +
 	"\x04_keyB\b\n" +
 	"\x06_value\"\n" +
 	"\n" +
@@ -3186,14 +3499,27 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\vfrom_offset\x18\x03 \x01(\x03R\n" +
 	"fromOffset\x12\x1b\n" +
 	"\tto_offset\x18\x04 \x01(\x03R\btoOffset\x12.\n" +
-	"\x06reason\x18\x05 \x01(\x0e2\x16.tidemark.v1.GapReasonR\x06reason\"\xb4\x02\n" +
+	"\x06reason\x18\x05 \x01(\x0e2\x16.tidemark.v1.GapReasonR\x06reason\"\xec\x02\n" +
 	"\x15ConsumeRecordsRequest\x12.\n" +
 	"\x04join\x18\x01 \x01(\v2\x18.tidemark.v1.ConsumeJoinH\x00R\x04join\x12<\n" +
 	"\vacknowledge\x18\x02 \x01(\v2\x18.tidemark.v1.DeliveryIdsH\x00R\vacknowledge\x126\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x16.tidemark.v1.HeartbeatH\x00R\theartbeat\x124\n" +
 	"\arelease\x18\x04 \x01(\v2\x18.tidemark.v1.DeliveryIdsH\x00R\arelease\x127\n" +
-	"\x05pause\x18\x05 \x01(\v2\x1f.tidemark.v1.ConsumerPartitionsH\x00R\x05pauseB\x06\n" +
-	"\x04kind\"T\n" +
+	"\x05pause\x18\x05 \x01(\v2\x1f.tidemark.v1.ConsumerPartitionsH\x00R\x05pause\x126\n" +
+	"\aattempt\x18\x06 \x01(\v2\x1a.tidemark.v1.AttemptReportH\x00R\aattemptB\x06\n" +
+	"\x04kind\"\xb0\x02\n" +
+	"\rAttemptReport\x12\x1f\n" +
+	"\vdelivery_id\x18\x01 \x01(\fR\n" +
+	"deliveryId\x12\x18\n" +
+	"\aattempt\x18\x02 \x01(\x05R\aattempt\x121\n" +
+	"\x05begun\x18\x03 \x01(\v2\x19.tidemark.v1.AttemptBegunH\x00R\x05begun\x123\n" +
+	"\x06failed\x18\x04 \x01(\v2\x19.tidemark.v1.AttemptDelayH\x00R\x06failed\x129\n" +
+	"\tpostponed\x18\x05 \x01(\v2\x19.tidemark.v1.AttemptDelayH\x00R\tpostponed\x128\n" +
+	"\ttimed_out\x18\x06 \x01(\v2\x19.tidemark.v1.AttemptDelayH\x00R\btimedOutB\a\n" +
+	"\x05event\"\x0e\n" +
+	"\fAttemptBegun\")\n" +
+	"\fAttemptDelay\x12\x19\n" +
+	"\bdelay_ms\x18\x01 \x01(\x05R\adelayMs\"T\n" +
 	"\x12ConsumerPartitions\x12>\n" +
 	"\n" +
 	"partitions\x18\x01 \x03(\v2\x1e.tidemark.v1.ConsumerPartitionR\n" +
@@ -3202,7 +3528,7 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\"0\n" +
 	"\vDeliveryIds\x12!\n" +
-	"\fdelivery_ids\x18\x01 \x03(\fR\vdeliveryIds\"\xd4\x05\n" +
+	"\fdelivery_ids\x18\x01 \x03(\fR\vdeliveryIds\"\xad\x06\n" +
 	"\vConsumeJoin\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x120\n" +
@@ -3220,7 +3546,9 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\x12min_unacknowledged\x18\r \x01(\x05R\x11minUnacknowledged\x12*\n" +
 	"\x11resume_timeout_ms\x18\x0e \x01(\x05R\x0fresumeTimeoutMs\x12#\n" +
 	"\rstream_number\x18\x10 \x01(\x05R\fstreamNumber\x126\n" +
-	"\x06paused\x18\x11 \x03(\v2\x1e.tidemark.v1.ConsumerPartitionR\x06pausedJ\x04\b\x0f\x10\x10R\x0eomit_oversized\"\xce\x05\n" +
+	"\x06paused\x18\x11 \x03(\v2\x1e.tidemark.v1.ConsumerPartitionR\x06paused\x12%\n" +
+	"\x0ecount_attempts\x18\x12 \x01(\bR\rcountAttempts\x120\n" +
+	"\x14partition_timeout_ms\x18\x13 \x01(\x05R\x12partitionTimeoutMsJ\x04\b\x0f\x10\x10R\x0eomit_oversized\"\x93\x06\n" +
 	"\x16ConsumeRecordsResponse\x125\n" +
 	"\x06joined\x18\x01 \x01(\v2\x1b.tidemark.v1.ConsumerJoinedH\x00R\x06joined\x128\n" +
 	"\arecords\x18\x02 \x01(\v2\x1c.tidemark.v1.ReceivedRecordsH\x00R\arecords\x12=\n" +
@@ -3234,10 +3562,12 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\awarning\x18\n" +
 	" \x01(\v2\x16.tidemark.v1.ItemErrorH\x00R\awarning\x126\n" +
 	"\theartbeat\x18\v \x01(\v2\x16.tidemark.v1.HeartbeatH\x00R\theartbeat\x12=\n" +
-	"\brecalled\x18\f \x01(\v2\x1f.tidemark.v1.ConsumerPartitionsH\x00R\brecalledB\x06\n" +
-	"\x04kind\"3\n" +
+	"\brecalled\x18\f \x01(\v2\x1f.tidemark.v1.ConsumerPartitionsH\x00R\brecalled\x12C\n" +
+	"\x0eattempt_stored\x18\r \x01(\v2\x1a.tidemark.v1.AttemptReportH\x00R\rattemptStoredB\x06\n" +
+	"\x04kind\"\\\n" +
 	"\x0eConsumerJoined\x12!\n" +
-	"\fresume_token\x18\x01 \x01(\fR\vresumeToken\"O\n" +
+	"\fresume_token\x18\x01 \x01(\fR\vresumeToken\x12'\n" +
+	"\x0fcounts_attempts\x18\x02 \x01(\bR\x0ecountsAttempts\"O\n" +
 	"\x12AssignedPartitions\x129\n" +
 	"\tpositions\x18\x01 \x03(\v2\x1b.tidemark.v1.RecordPositionR\tpositions\"b\n" +
 	"\x11RevokedPartitions\x129\n" +
@@ -3287,7 +3617,7 @@ func file_tidemark_v1_records_proto_rawDescGZIP() []byte {
 }
 
 var file_tidemark_v1_records_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_tidemark_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_tidemark_v1_records_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_tidemark_v1_records_proto_goTypes = []any{
 	(GapReason)(0),                      // 0: tidemark.v1.GapReason
 	(*ProduceRecordsRequest)(nil),       // 1: tidemark.v1.ProduceRecordsRequest
@@ -3313,101 +3643,110 @@ var file_tidemark_v1_records_proto_goTypes = []any{
 	(*CaughtUp)(nil),                    // 21: tidemark.v1.CaughtUp
 	(*RecordGap)(nil),                   // 22: tidemark.v1.RecordGap
 	(*ConsumeRecordsRequest)(nil),       // 23: tidemark.v1.ConsumeRecordsRequest
-	(*ConsumerPartitions)(nil),          // 24: tidemark.v1.ConsumerPartitions
-	(*ConsumerPartition)(nil),           // 25: tidemark.v1.ConsumerPartition
-	(*DeliveryIds)(nil),                 // 26: tidemark.v1.DeliveryIds
-	(*ConsumeJoin)(nil),                 // 27: tidemark.v1.ConsumeJoin
-	(*ConsumeRecordsResponse)(nil),      // 28: tidemark.v1.ConsumeRecordsResponse
-	(*ConsumerJoined)(nil),              // 29: tidemark.v1.ConsumerJoined
-	(*AssignedPartitions)(nil),          // 30: tidemark.v1.AssignedPartitions
-	(*RevokedPartitions)(nil),           // 31: tidemark.v1.RevokedPartitions
-	(*LostDeliveries)(nil),              // 32: tidemark.v1.LostDeliveries
-	(*TopicDeleted)(nil),                // 33: tidemark.v1.TopicDeleted
-	(*CommitTransactionRequest)(nil),    // 34: tidemark.v1.CommitTransactionRequest
-	(*ConsumedRecords)(nil),             // 35: tidemark.v1.ConsumedRecords
-	(*TransactionSequence)(nil),         // 36: tidemark.v1.TransactionSequence
-	(*CommitTransactionResponse)(nil),   // 37: tidemark.v1.CommitTransactionResponse
-	(Acks)(0),                           // 38: tidemark.v1.Acks
-	(*Header)(nil),                      // 39: tidemark.v1.Header
-	(*Heartbeat)(nil),                   // 40: tidemark.v1.Heartbeat
-	(*Liveness)(nil),                    // 41: tidemark.v1.Liveness
-	(*ItemError)(nil),                   // 42: tidemark.v1.ItemError
+	(*AttemptReport)(nil),               // 24: tidemark.v1.AttemptReport
+	(*AttemptBegun)(nil),                // 25: tidemark.v1.AttemptBegun
+	(*AttemptDelay)(nil),                // 26: tidemark.v1.AttemptDelay
+	(*ConsumerPartitions)(nil),          // 27: tidemark.v1.ConsumerPartitions
+	(*ConsumerPartition)(nil),           // 28: tidemark.v1.ConsumerPartition
+	(*DeliveryIds)(nil),                 // 29: tidemark.v1.DeliveryIds
+	(*ConsumeJoin)(nil),                 // 30: tidemark.v1.ConsumeJoin
+	(*ConsumeRecordsResponse)(nil),      // 31: tidemark.v1.ConsumeRecordsResponse
+	(*ConsumerJoined)(nil),              // 32: tidemark.v1.ConsumerJoined
+	(*AssignedPartitions)(nil),          // 33: tidemark.v1.AssignedPartitions
+	(*RevokedPartitions)(nil),           // 34: tidemark.v1.RevokedPartitions
+	(*LostDeliveries)(nil),              // 35: tidemark.v1.LostDeliveries
+	(*TopicDeleted)(nil),                // 36: tidemark.v1.TopicDeleted
+	(*CommitTransactionRequest)(nil),    // 37: tidemark.v1.CommitTransactionRequest
+	(*ConsumedRecords)(nil),             // 38: tidemark.v1.ConsumedRecords
+	(*TransactionSequence)(nil),         // 39: tidemark.v1.TransactionSequence
+	(*CommitTransactionResponse)(nil),   // 40: tidemark.v1.CommitTransactionResponse
+	(Acks)(0),                           // 41: tidemark.v1.Acks
+	(*Header)(nil),                      // 42: tidemark.v1.Header
+	(*Heartbeat)(nil),                   // 43: tidemark.v1.Heartbeat
+	(*Liveness)(nil),                    // 44: tidemark.v1.Liveness
+	(*ItemError)(nil),                   // 45: tidemark.v1.ItemError
 }
 var file_tidemark_v1_records_proto_depIdxs = []int32{
 	2,  // 0: tidemark.v1.ProduceRecordsRequest.records:type_name -> tidemark.v1.NewRecord
-	38, // 1: tidemark.v1.ProduceRecordsRequest.acks:type_name -> tidemark.v1.Acks
-	39, // 2: tidemark.v1.NewRecord.headers:type_name -> tidemark.v1.Header
+	41, // 1: tidemark.v1.ProduceRecordsRequest.acks:type_name -> tidemark.v1.Acks
+	42, // 2: tidemark.v1.NewRecord.headers:type_name -> tidemark.v1.Header
 	2,  // 3: tidemark.v1.TopicRecords.records:type_name -> tidemark.v1.NewRecord
 	10, // 4: tidemark.v1.ProduceRecordsResponse.receipts:type_name -> tidemark.v1.RecordReceipt
 	6,  // 5: tidemark.v1.ProduceRecordStreamRequest.start:type_name -> tidemark.v1.ProducerStart
 	3,  // 6: tidemark.v1.ProduceRecordStreamRequest.write:type_name -> tidemark.v1.TopicRecords
-	40, // 7: tidemark.v1.ProduceRecordStreamRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
-	38, // 8: tidemark.v1.ProducerStart.acks:type_name -> tidemark.v1.Acks
-	41, // 9: tidemark.v1.ProducerStart.liveness:type_name -> tidemark.v1.Liveness
+	43, // 7: tidemark.v1.ProduceRecordStreamRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
+	41, // 8: tidemark.v1.ProducerStart.acks:type_name -> tidemark.v1.Acks
+	44, // 9: tidemark.v1.ProducerStart.liveness:type_name -> tidemark.v1.Liveness
 	8,  // 10: tidemark.v1.ProduceRecordStreamResponse.started:type_name -> tidemark.v1.ProducerStarted
 	9,  // 11: tidemark.v1.ProduceRecordStreamResponse.result:type_name -> tidemark.v1.WriteResult
-	40, // 12: tidemark.v1.ProduceRecordStreamResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	43, // 12: tidemark.v1.ProduceRecordStreamResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
 	10, // 13: tidemark.v1.WriteResult.receipts:type_name -> tidemark.v1.RecordReceipt
-	42, // 14: tidemark.v1.RecordReceipt.error:type_name -> tidemark.v1.ItemError
+	45, // 14: tidemark.v1.RecordReceipt.error:type_name -> tidemark.v1.ItemError
 	12, // 15: tidemark.v1.StartPosition.earliest:type_name -> tidemark.v1.Earliest
 	13, // 16: tidemark.v1.StartPosition.latest:type_name -> tidemark.v1.Latest
 	14, // 17: tidemark.v1.StartPosition.offsets:type_name -> tidemark.v1.StartOffsets
 	15, // 18: tidemark.v1.StartOffsets.positions:type_name -> tidemark.v1.RecordPosition
 	11, // 19: tidemark.v1.ReadRecordsRequest.start:type_name -> tidemark.v1.StartPosition
-	41, // 20: tidemark.v1.ReadRecordsRequest.liveness:type_name -> tidemark.v1.Liveness
+	44, // 20: tidemark.v1.ReadRecordsRequest.liveness:type_name -> tidemark.v1.Liveness
 	18, // 21: tidemark.v1.ReadRecordsResponse.started:type_name -> tidemark.v1.ReadStarted
 	19, // 22: tidemark.v1.ReadRecordsResponse.records:type_name -> tidemark.v1.ReceivedRecords
 	21, // 23: tidemark.v1.ReadRecordsResponse.caught_up:type_name -> tidemark.v1.CaughtUp
 	22, // 24: tidemark.v1.ReadRecordsResponse.gap:type_name -> tidemark.v1.RecordGap
-	40, // 25: tidemark.v1.ReadRecordsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
-	42, // 26: tidemark.v1.ReadRecordsResponse.warning:type_name -> tidemark.v1.ItemError
+	43, // 25: tidemark.v1.ReadRecordsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	45, // 26: tidemark.v1.ReadRecordsResponse.warning:type_name -> tidemark.v1.ItemError
 	15, // 27: tidemark.v1.ReadStarted.positions:type_name -> tidemark.v1.RecordPosition
 	20, // 28: tidemark.v1.ReceivedRecords.records:type_name -> tidemark.v1.ReceivedRecord
-	39, // 29: tidemark.v1.ReceivedRecord.headers:type_name -> tidemark.v1.Header
+	42, // 29: tidemark.v1.ReceivedRecord.headers:type_name -> tidemark.v1.Header
 	0,  // 30: tidemark.v1.RecordGap.reason:type_name -> tidemark.v1.GapReason
-	27, // 31: tidemark.v1.ConsumeRecordsRequest.join:type_name -> tidemark.v1.ConsumeJoin
-	26, // 32: tidemark.v1.ConsumeRecordsRequest.acknowledge:type_name -> tidemark.v1.DeliveryIds
-	40, // 33: tidemark.v1.ConsumeRecordsRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
-	26, // 34: tidemark.v1.ConsumeRecordsRequest.release:type_name -> tidemark.v1.DeliveryIds
-	24, // 35: tidemark.v1.ConsumeRecordsRequest.pause:type_name -> tidemark.v1.ConsumerPartitions
-	25, // 36: tidemark.v1.ConsumerPartitions.partitions:type_name -> tidemark.v1.ConsumerPartition
-	11, // 37: tidemark.v1.ConsumeJoin.start:type_name -> tidemark.v1.StartPosition
-	41, // 38: tidemark.v1.ConsumeJoin.liveness:type_name -> tidemark.v1.Liveness
-	25, // 39: tidemark.v1.ConsumeJoin.paused:type_name -> tidemark.v1.ConsumerPartition
-	29, // 40: tidemark.v1.ConsumeRecordsResponse.joined:type_name -> tidemark.v1.ConsumerJoined
-	19, // 41: tidemark.v1.ConsumeRecordsResponse.records:type_name -> tidemark.v1.ReceivedRecords
-	30, // 42: tidemark.v1.ConsumeRecordsResponse.assigned:type_name -> tidemark.v1.AssignedPartitions
-	31, // 43: tidemark.v1.ConsumeRecordsResponse.revoked:type_name -> tidemark.v1.RevokedPartitions
-	26, // 44: tidemark.v1.ConsumeRecordsResponse.acknowledged:type_name -> tidemark.v1.DeliveryIds
-	32, // 45: tidemark.v1.ConsumeRecordsResponse.lost:type_name -> tidemark.v1.LostDeliveries
-	21, // 46: tidemark.v1.ConsumeRecordsResponse.caught_up:type_name -> tidemark.v1.CaughtUp
-	22, // 47: tidemark.v1.ConsumeRecordsResponse.gap:type_name -> tidemark.v1.RecordGap
-	33, // 48: tidemark.v1.ConsumeRecordsResponse.topic_deleted:type_name -> tidemark.v1.TopicDeleted
-	42, // 49: tidemark.v1.ConsumeRecordsResponse.warning:type_name -> tidemark.v1.ItemError
-	40, // 50: tidemark.v1.ConsumeRecordsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
-	24, // 51: tidemark.v1.ConsumeRecordsResponse.recalled:type_name -> tidemark.v1.ConsumerPartitions
-	15, // 52: tidemark.v1.AssignedPartitions.positions:type_name -> tidemark.v1.RecordPosition
-	15, // 53: tidemark.v1.RevokedPartitions.positions:type_name -> tidemark.v1.RecordPosition
-	42, // 54: tidemark.v1.LostDeliveries.error:type_name -> tidemark.v1.ItemError
-	3,  // 55: tidemark.v1.CommitTransactionRequest.writes:type_name -> tidemark.v1.TopicRecords
-	35, // 56: tidemark.v1.CommitTransactionRequest.consumed:type_name -> tidemark.v1.ConsumedRecords
-	36, // 57: tidemark.v1.CommitTransactionRequest.sequence:type_name -> tidemark.v1.TransactionSequence
-	10, // 58: tidemark.v1.CommitTransactionResponse.receipts:type_name -> tidemark.v1.RecordReceipt
-	1,  // 59: tidemark.v1.RecordService.ProduceRecords:input_type -> tidemark.v1.ProduceRecordsRequest
-	5,  // 60: tidemark.v1.RecordService.ProduceRecordStream:input_type -> tidemark.v1.ProduceRecordStreamRequest
-	16, // 61: tidemark.v1.RecordService.ReadRecords:input_type -> tidemark.v1.ReadRecordsRequest
-	23, // 62: tidemark.v1.RecordService.ConsumeRecords:input_type -> tidemark.v1.ConsumeRecordsRequest
-	34, // 63: tidemark.v1.RecordService.CommitTransaction:input_type -> tidemark.v1.CommitTransactionRequest
-	4,  // 64: tidemark.v1.RecordService.ProduceRecords:output_type -> tidemark.v1.ProduceRecordsResponse
-	7,  // 65: tidemark.v1.RecordService.ProduceRecordStream:output_type -> tidemark.v1.ProduceRecordStreamResponse
-	17, // 66: tidemark.v1.RecordService.ReadRecords:output_type -> tidemark.v1.ReadRecordsResponse
-	28, // 67: tidemark.v1.RecordService.ConsumeRecords:output_type -> tidemark.v1.ConsumeRecordsResponse
-	37, // 68: tidemark.v1.RecordService.CommitTransaction:output_type -> tidemark.v1.CommitTransactionResponse
-	64, // [64:69] is the sub-list for method output_type
-	59, // [59:64] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	30, // 31: tidemark.v1.ConsumeRecordsRequest.join:type_name -> tidemark.v1.ConsumeJoin
+	29, // 32: tidemark.v1.ConsumeRecordsRequest.acknowledge:type_name -> tidemark.v1.DeliveryIds
+	43, // 33: tidemark.v1.ConsumeRecordsRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
+	29, // 34: tidemark.v1.ConsumeRecordsRequest.release:type_name -> tidemark.v1.DeliveryIds
+	27, // 35: tidemark.v1.ConsumeRecordsRequest.pause:type_name -> tidemark.v1.ConsumerPartitions
+	24, // 36: tidemark.v1.ConsumeRecordsRequest.attempt:type_name -> tidemark.v1.AttemptReport
+	25, // 37: tidemark.v1.AttemptReport.begun:type_name -> tidemark.v1.AttemptBegun
+	26, // 38: tidemark.v1.AttemptReport.failed:type_name -> tidemark.v1.AttemptDelay
+	26, // 39: tidemark.v1.AttemptReport.postponed:type_name -> tidemark.v1.AttemptDelay
+	26, // 40: tidemark.v1.AttemptReport.timed_out:type_name -> tidemark.v1.AttemptDelay
+	28, // 41: tidemark.v1.ConsumerPartitions.partitions:type_name -> tidemark.v1.ConsumerPartition
+	11, // 42: tidemark.v1.ConsumeJoin.start:type_name -> tidemark.v1.StartPosition
+	44, // 43: tidemark.v1.ConsumeJoin.liveness:type_name -> tidemark.v1.Liveness
+	28, // 44: tidemark.v1.ConsumeJoin.paused:type_name -> tidemark.v1.ConsumerPartition
+	32, // 45: tidemark.v1.ConsumeRecordsResponse.joined:type_name -> tidemark.v1.ConsumerJoined
+	19, // 46: tidemark.v1.ConsumeRecordsResponse.records:type_name -> tidemark.v1.ReceivedRecords
+	33, // 47: tidemark.v1.ConsumeRecordsResponse.assigned:type_name -> tidemark.v1.AssignedPartitions
+	34, // 48: tidemark.v1.ConsumeRecordsResponse.revoked:type_name -> tidemark.v1.RevokedPartitions
+	29, // 49: tidemark.v1.ConsumeRecordsResponse.acknowledged:type_name -> tidemark.v1.DeliveryIds
+	35, // 50: tidemark.v1.ConsumeRecordsResponse.lost:type_name -> tidemark.v1.LostDeliveries
+	21, // 51: tidemark.v1.ConsumeRecordsResponse.caught_up:type_name -> tidemark.v1.CaughtUp
+	22, // 52: tidemark.v1.ConsumeRecordsResponse.gap:type_name -> tidemark.v1.RecordGap
+	36, // 53: tidemark.v1.ConsumeRecordsResponse.topic_deleted:type_name -> tidemark.v1.TopicDeleted
+	45, // 54: tidemark.v1.ConsumeRecordsResponse.warning:type_name -> tidemark.v1.ItemError
+	43, // 55: tidemark.v1.ConsumeRecordsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	27, // 56: tidemark.v1.ConsumeRecordsResponse.recalled:type_name -> tidemark.v1.ConsumerPartitions
+	24, // 57: tidemark.v1.ConsumeRecordsResponse.attempt_stored:type_name -> tidemark.v1.AttemptReport
+	15, // 58: tidemark.v1.AssignedPartitions.positions:type_name -> tidemark.v1.RecordPosition
+	15, // 59: tidemark.v1.RevokedPartitions.positions:type_name -> tidemark.v1.RecordPosition
+	45, // 60: tidemark.v1.LostDeliveries.error:type_name -> tidemark.v1.ItemError
+	3,  // 61: tidemark.v1.CommitTransactionRequest.writes:type_name -> tidemark.v1.TopicRecords
+	38, // 62: tidemark.v1.CommitTransactionRequest.consumed:type_name -> tidemark.v1.ConsumedRecords
+	39, // 63: tidemark.v1.CommitTransactionRequest.sequence:type_name -> tidemark.v1.TransactionSequence
+	10, // 64: tidemark.v1.CommitTransactionResponse.receipts:type_name -> tidemark.v1.RecordReceipt
+	1,  // 65: tidemark.v1.RecordService.ProduceRecords:input_type -> tidemark.v1.ProduceRecordsRequest
+	5,  // 66: tidemark.v1.RecordService.ProduceRecordStream:input_type -> tidemark.v1.ProduceRecordStreamRequest
+	16, // 67: tidemark.v1.RecordService.ReadRecords:input_type -> tidemark.v1.ReadRecordsRequest
+	23, // 68: tidemark.v1.RecordService.ConsumeRecords:input_type -> tidemark.v1.ConsumeRecordsRequest
+	37, // 69: tidemark.v1.RecordService.CommitTransaction:input_type -> tidemark.v1.CommitTransactionRequest
+	4,  // 70: tidemark.v1.RecordService.ProduceRecords:output_type -> tidemark.v1.ProduceRecordsResponse
+	7,  // 71: tidemark.v1.RecordService.ProduceRecordStream:output_type -> tidemark.v1.ProduceRecordStreamResponse
+	17, // 72: tidemark.v1.RecordService.ReadRecords:output_type -> tidemark.v1.ReadRecordsResponse
+	31, // 73: tidemark.v1.RecordService.ConsumeRecords:output_type -> tidemark.v1.ConsumeRecordsResponse
+	40, // 74: tidemark.v1.RecordService.CommitTransaction:output_type -> tidemark.v1.CommitTransactionResponse
+	70, // [70:75] is the sub-list for method output_type
+	65, // [65:70] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_tidemark_v1_records_proto_init() }
@@ -3453,8 +3792,15 @@ func file_tidemark_v1_records_proto_init() {
 		(*ConsumeRecordsRequest_Heartbeat)(nil),
 		(*ConsumeRecordsRequest_Release)(nil),
 		(*ConsumeRecordsRequest_Pause)(nil),
+		(*ConsumeRecordsRequest_Attempt)(nil),
 	}
-	file_tidemark_v1_records_proto_msgTypes[27].OneofWrappers = []any{
+	file_tidemark_v1_records_proto_msgTypes[23].OneofWrappers = []any{
+		(*AttemptReport_Begun)(nil),
+		(*AttemptReport_Failed)(nil),
+		(*AttemptReport_Postponed)(nil),
+		(*AttemptReport_TimedOut)(nil),
+	}
+	file_tidemark_v1_records_proto_msgTypes[30].OneofWrappers = []any{
 		(*ConsumeRecordsResponse_Joined)(nil),
 		(*ConsumeRecordsResponse_Records)(nil),
 		(*ConsumeRecordsResponse_Assigned)(nil),
@@ -3467,8 +3813,9 @@ func file_tidemark_v1_records_proto_init() {
 		(*ConsumeRecordsResponse_Warning)(nil),
 		(*ConsumeRecordsResponse_Heartbeat)(nil),
 		(*ConsumeRecordsResponse_Recalled)(nil),
+		(*ConsumeRecordsResponse_AttemptStored)(nil),
 	}
-	file_tidemark_v1_records_proto_msgTypes[33].OneofWrappers = []any{
+	file_tidemark_v1_records_proto_msgTypes[36].OneofWrappers = []any{
 		(*CommitTransactionRequest_Consumed)(nil),
 		(*CommitTransactionRequest_Sequence)(nil),
 	}
@@ -3478,7 +3825,7 @@ func file_tidemark_v1_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_tidemark_v1_records_proto_rawDesc), len(file_tidemark_v1_records_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   37,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

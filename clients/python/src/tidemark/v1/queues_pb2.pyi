@@ -33,10 +33,12 @@ QUEUE_JOB_STATE_WAITING: QueueJobState
 QUEUE_JOB_STATE_WAITING_CHILDREN: QueueJobState
 
 class AddFlowRequest(_message.Message):
-    __slots__ = ["jobs"]
+    __slots__ = ["jobs", "retry_age_ms"]
     JOBS_FIELD_NUMBER: _ClassVar[int]
+    RETRY_AGE_MS_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[FlowJob]
-    def __init__(self, jobs: _Optional[_Iterable[_Union[FlowJob, _Mapping]]] = ...) -> None: ...
+    retry_age_ms: int
+    def __init__(self, jobs: _Optional[_Iterable[_Union[FlowJob, _Mapping]]] = ..., retry_age_ms: _Optional[int] = ...) -> None: ...
 
 class AddFlowResponse(_message.Message):
     __slots__ = ["duplicate", "id"]
@@ -59,12 +61,14 @@ class AddJobResult(_message.Message):
     def __init__(self, error: _Optional[_Union[_types_pb2.ItemError, _Mapping]] = ..., id: _Optional[str] = ..., duplicate: bool = ..., replaced: bool = ...) -> None: ...
 
 class AddJobsRequest(_message.Message):
-    __slots__ = ["jobs", "queue"]
+    __slots__ = ["jobs", "queue", "retry_age_ms"]
     JOBS_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    RETRY_AGE_MS_FIELD_NUMBER: _ClassVar[int]
     jobs: _containers.RepeatedCompositeFieldContainer[NewJob]
     queue: str
-    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[NewJob, _Mapping]]] = ...) -> None: ...
+    retry_age_ms: int
+    def __init__(self, queue: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[NewJob, _Mapping]]] = ..., retry_age_ms: _Optional[int] = ...) -> None: ...
 
 class AddJobsResponse(_message.Message):
     __slots__ = ["results"]
@@ -143,6 +147,20 @@ class ConfirmedResults(_message.Message):
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     results: _containers.RepeatedCompositeFieldContainer[ConfirmedResult]
     def __init__(self, results: _Optional[_Iterable[_Union[ConfirmedResult, _Mapping]]] = ...) -> None: ...
+
+class DeleteRecurringJobRequest(_message.Message):
+    __slots__ = ["name", "queue"]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    queue: str
+    def __init__(self, queue: _Optional[str] = ..., name: _Optional[str] = ...) -> None: ...
+
+class DeleteRecurringJobResponse(_message.Message):
+    __slots__ = ["found"]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
+    found: bool
+    def __init__(self, found: bool = ...) -> None: ...
 
 class DeliveredJob(_message.Message):
     __slots__ = ["attempt", "data", "delivery_id", "headers", "id", "key", "last_attempt", "name", "revision", "topic"]
@@ -420,6 +438,20 @@ class ListQueueJobsResponse(_message.Message):
     jobs: _containers.RepeatedCompositeFieldContainer[JobInfo]
     def __init__(self, jobs: _Optional[_Iterable[_Union[JobInfo, _Mapping]]] = ...) -> None: ...
 
+class ListRecurringJobsRequest(_message.Message):
+    __slots__ = ["after", "queue"]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    after: str
+    queue: str
+    def __init__(self, queue: _Optional[str] = ..., after: _Optional[str] = ...) -> None: ...
+
+class ListRecurringJobsResponse(_message.Message):
+    __slots__ = ["schedules"]
+    SCHEDULES_FIELD_NUMBER: _ClassVar[int]
+    schedules: _containers.RepeatedCompositeFieldContainer[RecurringJob]
+    def __init__(self, schedules: _Optional[_Iterable[_Union[RecurringJob, _Mapping]]] = ...) -> None: ...
+
 class LostJob(_message.Message):
     __slots__ = ["delivery_id", "reason"]
     DELIVERY_ID_FIELD_NUMBER: _ClassVar[int]
@@ -490,6 +522,26 @@ class ProcessJobsResponse(_message.Message):
     warning: _types_pb2.ItemError
     def __init__(self, started: _Optional[_Union[WorkerStarted, _Mapping]] = ..., job: _Optional[_Union[DeliveredJob, _Mapping]] = ..., confirmed: _Optional[_Union[ConfirmedResults, _Mapping]] = ..., lost: _Optional[_Union[LostJob, _Mapping]] = ..., warning: _Optional[_Union[_types_pb2.ItemError, _Mapping]] = ..., heartbeat: _Optional[_Union[_types_pb2.Heartbeat, _Mapping]] = ...) -> None: ...
 
+class PutRecurringJobRequest(_message.Message):
+    __slots__ = ["cron", "job", "name", "queue", "time_zone"]
+    CRON_FIELD_NUMBER: _ClassVar[int]
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TIME_ZONE_FIELD_NUMBER: _ClassVar[int]
+    cron: str
+    job: NewJob
+    name: str
+    queue: str
+    time_zone: str
+    def __init__(self, queue: _Optional[str] = ..., name: _Optional[str] = ..., cron: _Optional[str] = ..., time_zone: _Optional[str] = ..., job: _Optional[_Union[NewJob, _Mapping]] = ...) -> None: ...
+
+class PutRecurringJobResponse(_message.Message):
+    __slots__ = ["next_at_ms"]
+    NEXT_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    next_at_ms: int
+    def __init__(self, next_at_ms: _Optional[int] = ...) -> None: ...
+
 class QueueJobEvent(_message.Message):
     __slots__ = ["attempt", "error", "failure", "has_successor", "id", "line", "name", "progress", "reason", "result", "time_ms", "type"]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
@@ -517,6 +569,18 @@ class QueueJobEvent(_message.Message):
     time_ms: int
     type: QueueJobEventType
     def __init__(self, type: _Optional[_Union[QueueJobEventType, str]] = ..., id: _Optional[str] = ..., name: _Optional[str] = ..., attempt: _Optional[int] = ..., time_ms: _Optional[int] = ..., result: _Optional[bytes] = ..., progress: _Optional[bytes] = ..., line: _Optional[str] = ..., failure: _Optional[_Union[JobFailure, _Mapping]] = ..., reason: _Optional[str] = ..., error: _Optional[str] = ..., has_successor: bool = ...) -> None: ...
+
+class RecurringJob(_message.Message):
+    __slots__ = ["cron", "name", "next_at_ms", "time_zone"]
+    CRON_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    NEXT_AT_MS_FIELD_NUMBER: _ClassVar[int]
+    TIME_ZONE_FIELD_NUMBER: _ClassVar[int]
+    cron: str
+    name: str
+    next_at_ms: int
+    time_zone: str
+    def __init__(self, name: _Optional[str] = ..., cron: _Optional[str] = ..., time_zone: _Optional[str] = ..., next_at_ms: _Optional[int] = ...) -> None: ...
 
 class ReleaseJob(_message.Message):
     __slots__ = ["delay_ms"]
@@ -631,10 +695,12 @@ class WorkerStart(_message.Message):
     def __init__(self, queue: _Optional[str] = ..., slots: _Optional[int] = ..., max_processing_ms: _Optional[int] = ..., resume_timeout_ms: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., resume: _Optional[_Union[WorkerResume, _Mapping]] = ..., max_message_bytes: _Optional[int] = ...) -> None: ...
 
 class WorkerStarted(_message.Message):
-    __slots__ = ["resume_token"]
+    __slots__ = ["hold_ms", "resume_token"]
+    HOLD_MS_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    hold_ms: int
     resume_token: bytes
-    def __init__(self, resume_token: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, resume_token: _Optional[bytes] = ..., hold_ms: _Optional[int] = ...) -> None: ...
 
 class WorkerUpdate(_message.Message):
     __slots__ = ["reports", "results", "slots"]

@@ -16,6 +16,32 @@ class AssignedPartitions(_message.Message):
     positions: _containers.RepeatedCompositeFieldContainer[RecordPosition]
     def __init__(self, positions: _Optional[_Iterable[_Union[RecordPosition, _Mapping]]] = ...) -> None: ...
 
+class AttemptBegun(_message.Message):
+    __slots__ = []
+    def __init__(self) -> None: ...
+
+class AttemptDelay(_message.Message):
+    __slots__ = ["delay_ms"]
+    DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    delay_ms: int
+    def __init__(self, delay_ms: _Optional[int] = ...) -> None: ...
+
+class AttemptReport(_message.Message):
+    __slots__ = ["attempt", "begun", "delivery_id", "failed", "postponed", "timed_out"]
+    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    BEGUN_FIELD_NUMBER: _ClassVar[int]
+    DELIVERY_ID_FIELD_NUMBER: _ClassVar[int]
+    FAILED_FIELD_NUMBER: _ClassVar[int]
+    POSTPONED_FIELD_NUMBER: _ClassVar[int]
+    TIMED_OUT_FIELD_NUMBER: _ClassVar[int]
+    attempt: int
+    begun: AttemptBegun
+    delivery_id: bytes
+    failed: AttemptDelay
+    postponed: AttemptDelay
+    timed_out: AttemptDelay
+    def __init__(self, delivery_id: _Optional[bytes] = ..., attempt: _Optional[int] = ..., begun: _Optional[_Union[AttemptBegun, _Mapping]] = ..., failed: _Optional[_Union[AttemptDelay, _Mapping]] = ..., postponed: _Optional[_Union[AttemptDelay, _Mapping]] = ..., timed_out: _Optional[_Union[AttemptDelay, _Mapping]] = ...) -> None: ...
+
 class CaughtUp(_message.Message):
     __slots__ = []
     def __init__(self) -> None: ...
@@ -39,7 +65,8 @@ class CommitTransactionResponse(_message.Message):
     def __init__(self, duplicate: bool = ..., receipts: _Optional[_Iterable[_Union[RecordReceipt, _Mapping]]] = ...) -> None: ...
 
 class ConsumeJoin(_message.Message):
-    __slots__ = ["group", "held_delivery_ids", "liveness", "max_message_bytes", "max_unacknowledged", "max_unacknowledged_bytes", "member", "min_unacknowledged", "paused", "processed_delivery_ids", "processing_timeout_ms", "resume_timeout_ms", "resume_token", "start", "stream_number", "topics"]
+    __slots__ = ["count_attempts", "group", "held_delivery_ids", "liveness", "max_message_bytes", "max_unacknowledged", "max_unacknowledged_bytes", "member", "min_unacknowledged", "partition_timeout_ms", "paused", "processed_delivery_ids", "processing_timeout_ms", "resume_timeout_ms", "resume_token", "start", "stream_number", "topics"]
+    COUNT_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     HELD_DELIVERY_IDS_FIELD_NUMBER: _ClassVar[int]
     LIVENESS_FIELD_NUMBER: _ClassVar[int]
@@ -48,6 +75,7 @@ class ConsumeJoin(_message.Message):
     MAX_UNACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     MEMBER_FIELD_NUMBER: _ClassVar[int]
     MIN_UNACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
+    PARTITION_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     PROCESSED_DELIVERY_IDS_FIELD_NUMBER: _ClassVar[int]
     PROCESSING_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -56,6 +84,7 @@ class ConsumeJoin(_message.Message):
     START_FIELD_NUMBER: _ClassVar[int]
     STREAM_NUMBER_FIELD_NUMBER: _ClassVar[int]
     TOPICS_FIELD_NUMBER: _ClassVar[int]
+    count_attempts: bool
     group: str
     held_delivery_ids: _containers.RepeatedScalarFieldContainer[bytes]
     liveness: _types_pb2.Liveness
@@ -64,6 +93,7 @@ class ConsumeJoin(_message.Message):
     max_unacknowledged_bytes: int
     member: str
     min_unacknowledged: int
+    partition_timeout_ms: int
     paused: _containers.RepeatedCompositeFieldContainer[ConsumerPartition]
     processed_delivery_ids: _containers.RepeatedScalarFieldContainer[bytes]
     processing_timeout_ms: int
@@ -72,26 +102,29 @@ class ConsumeJoin(_message.Message):
     start: StartPosition
     stream_number: int
     topics: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, group: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., start: _Optional[_Union[StartPosition, _Mapping]] = ..., resume_token: _Optional[bytes] = ..., processed_delivery_ids: _Optional[_Iterable[bytes]] = ..., max_unacknowledged: _Optional[int] = ..., max_unacknowledged_bytes: _Optional[int] = ..., processing_timeout_ms: _Optional[int] = ..., member: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., held_delivery_ids: _Optional[_Iterable[bytes]] = ..., min_unacknowledged: _Optional[int] = ..., resume_timeout_ms: _Optional[int] = ..., stream_number: _Optional[int] = ..., paused: _Optional[_Iterable[_Union[ConsumerPartition, _Mapping]]] = ...) -> None: ...
+    def __init__(self, group: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., start: _Optional[_Union[StartPosition, _Mapping]] = ..., resume_token: _Optional[bytes] = ..., processed_delivery_ids: _Optional[_Iterable[bytes]] = ..., max_unacknowledged: _Optional[int] = ..., max_unacknowledged_bytes: _Optional[int] = ..., processing_timeout_ms: _Optional[int] = ..., member: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., held_delivery_ids: _Optional[_Iterable[bytes]] = ..., min_unacknowledged: _Optional[int] = ..., resume_timeout_ms: _Optional[int] = ..., stream_number: _Optional[int] = ..., paused: _Optional[_Iterable[_Union[ConsumerPartition, _Mapping]]] = ..., count_attempts: bool = ..., partition_timeout_ms: _Optional[int] = ...) -> None: ...
 
 class ConsumeRecordsRequest(_message.Message):
-    __slots__ = ["acknowledge", "heartbeat", "join", "pause", "release"]
+    __slots__ = ["acknowledge", "attempt", "heartbeat", "join", "pause", "release"]
     ACKNOWLEDGE_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     JOIN_FIELD_NUMBER: _ClassVar[int]
     PAUSE_FIELD_NUMBER: _ClassVar[int]
     RELEASE_FIELD_NUMBER: _ClassVar[int]
     acknowledge: DeliveryIds
+    attempt: AttemptReport
     heartbeat: _types_pb2.Heartbeat
     join: ConsumeJoin
     pause: ConsumerPartitions
     release: DeliveryIds
-    def __init__(self, join: _Optional[_Union[ConsumeJoin, _Mapping]] = ..., acknowledge: _Optional[_Union[DeliveryIds, _Mapping]] = ..., heartbeat: _Optional[_Union[_types_pb2.Heartbeat, _Mapping]] = ..., release: _Optional[_Union[DeliveryIds, _Mapping]] = ..., pause: _Optional[_Union[ConsumerPartitions, _Mapping]] = ...) -> None: ...
+    def __init__(self, join: _Optional[_Union[ConsumeJoin, _Mapping]] = ..., acknowledge: _Optional[_Union[DeliveryIds, _Mapping]] = ..., heartbeat: _Optional[_Union[_types_pb2.Heartbeat, _Mapping]] = ..., release: _Optional[_Union[DeliveryIds, _Mapping]] = ..., pause: _Optional[_Union[ConsumerPartitions, _Mapping]] = ..., attempt: _Optional[_Union[AttemptReport, _Mapping]] = ...) -> None: ...
 
 class ConsumeRecordsResponse(_message.Message):
-    __slots__ = ["acknowledged", "assigned", "caught_up", "gap", "heartbeat", "joined", "lost", "recalled", "records", "revoked", "topic_deleted", "warning"]
+    __slots__ = ["acknowledged", "assigned", "attempt_stored", "caught_up", "gap", "heartbeat", "joined", "lost", "recalled", "records", "revoked", "topic_deleted", "warning"]
     ACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     ASSIGNED_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPT_STORED_FIELD_NUMBER: _ClassVar[int]
     CAUGHT_UP_FIELD_NUMBER: _ClassVar[int]
     GAP_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
@@ -104,6 +137,7 @@ class ConsumeRecordsResponse(_message.Message):
     WARNING_FIELD_NUMBER: _ClassVar[int]
     acknowledged: DeliveryIds
     assigned: AssignedPartitions
+    attempt_stored: AttemptReport
     caught_up: CaughtUp
     gap: RecordGap
     heartbeat: _types_pb2.Heartbeat
@@ -114,7 +148,7 @@ class ConsumeRecordsResponse(_message.Message):
     revoked: RevokedPartitions
     topic_deleted: TopicDeleted
     warning: _types_pb2.ItemError
-    def __init__(self, joined: _Optional[_Union[ConsumerJoined, _Mapping]] = ..., records: _Optional[_Union[ReceivedRecords, _Mapping]] = ..., assigned: _Optional[_Union[AssignedPartitions, _Mapping]] = ..., revoked: _Optional[_Union[RevokedPartitions, _Mapping]] = ..., acknowledged: _Optional[_Union[DeliveryIds, _Mapping]] = ..., lost: _Optional[_Union[LostDeliveries, _Mapping]] = ..., caught_up: _Optional[_Union[CaughtUp, _Mapping]] = ..., gap: _Optional[_Union[RecordGap, _Mapping]] = ..., topic_deleted: _Optional[_Union[TopicDeleted, _Mapping]] = ..., warning: _Optional[_Union[_types_pb2.ItemError, _Mapping]] = ..., heartbeat: _Optional[_Union[_types_pb2.Heartbeat, _Mapping]] = ..., recalled: _Optional[_Union[ConsumerPartitions, _Mapping]] = ...) -> None: ...
+    def __init__(self, joined: _Optional[_Union[ConsumerJoined, _Mapping]] = ..., records: _Optional[_Union[ReceivedRecords, _Mapping]] = ..., assigned: _Optional[_Union[AssignedPartitions, _Mapping]] = ..., revoked: _Optional[_Union[RevokedPartitions, _Mapping]] = ..., acknowledged: _Optional[_Union[DeliveryIds, _Mapping]] = ..., lost: _Optional[_Union[LostDeliveries, _Mapping]] = ..., caught_up: _Optional[_Union[CaughtUp, _Mapping]] = ..., gap: _Optional[_Union[RecordGap, _Mapping]] = ..., topic_deleted: _Optional[_Union[TopicDeleted, _Mapping]] = ..., warning: _Optional[_Union[_types_pb2.ItemError, _Mapping]] = ..., heartbeat: _Optional[_Union[_types_pb2.Heartbeat, _Mapping]] = ..., recalled: _Optional[_Union[ConsumerPartitions, _Mapping]] = ..., attempt_stored: _Optional[_Union[AttemptReport, _Mapping]] = ...) -> None: ...
 
 class ConsumedRecords(_message.Message):
     __slots__ = ["delivery_ids", "resume_token"]
@@ -125,10 +159,12 @@ class ConsumedRecords(_message.Message):
     def __init__(self, resume_token: _Optional[bytes] = ..., delivery_ids: _Optional[_Iterable[bytes]] = ...) -> None: ...
 
 class ConsumerJoined(_message.Message):
-    __slots__ = ["resume_token"]
+    __slots__ = ["counts_attempts", "resume_token"]
+    COUNTS_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
+    counts_attempts: bool
     resume_token: bytes
-    def __init__(self, resume_token: _Optional[bytes] = ...) -> None: ...
+    def __init__(self, resume_token: _Optional[bytes] = ..., counts_attempts: bool = ...) -> None: ...
 
 class ConsumerPartition(_message.Message):
     __slots__ = ["partition", "topic"]
@@ -287,15 +323,17 @@ class ReadStarted(_message.Message):
     def __init__(self, positions: _Optional[_Iterable[_Union[RecordPosition, _Mapping]]] = ...) -> None: ...
 
 class ReceivedRecord(_message.Message):
-    __slots__ = ["delivery_id", "headers", "key", "offset", "omitted_bytes", "partition", "timestamp_ms", "topic", "value"]
+    __slots__ = ["delivery_id", "headers", "key", "offset", "omitted_bytes", "partition", "suspect", "timestamp_ms", "topic", "used_attempts", "value"]
     DELIVERY_ID_FIELD_NUMBER: _ClassVar[int]
     HEADERS_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     OMITTED_BYTES_FIELD_NUMBER: _ClassVar[int]
     PARTITION_FIELD_NUMBER: _ClassVar[int]
+    SUSPECT_FIELD_NUMBER: _ClassVar[int]
     TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
     TOPIC_FIELD_NUMBER: _ClassVar[int]
+    USED_ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     VALUE_FIELD_NUMBER: _ClassVar[int]
     delivery_id: bytes
     headers: _containers.RepeatedCompositeFieldContainer[_types_pb2.Header]
@@ -303,10 +341,12 @@ class ReceivedRecord(_message.Message):
     offset: int
     omitted_bytes: int
     partition: int
+    suspect: bool
     timestamp_ms: int
     topic: str
+    used_attempts: int
     value: bytes
-    def __init__(self, delivery_id: _Optional[bytes] = ..., topic: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., timestamp_ms: _Optional[int] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., headers: _Optional[_Iterable[_Union[_types_pb2.Header, _Mapping]]] = ..., omitted_bytes: _Optional[int] = ...) -> None: ...
+    def __init__(self, delivery_id: _Optional[bytes] = ..., topic: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., timestamp_ms: _Optional[int] = ..., key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., headers: _Optional[_Iterable[_Union[_types_pb2.Header, _Mapping]]] = ..., omitted_bytes: _Optional[int] = ..., used_attempts: _Optional[int] = ..., suspect: bool = ...) -> None: ...
 
 class ReceivedRecords(_message.Message):
     __slots__ = ["delivery_id", "records"]

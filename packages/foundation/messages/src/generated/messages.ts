@@ -6480,10 +6480,12 @@ export type AcksOutput = typeof Acks[keyof typeof Acks]
 
 export interface AddFlowRequest {
   'jobs'?: (FlowJob)[];
+  'retryAgeMs'?: (number);
 }
 
 export interface AddFlowRequestOutput {
   'jobs': (FlowJobOutput)[];
+  'retryAgeMs': (number);
 }
 
 export interface AddFlowResponse {
@@ -6513,11 +6515,13 @@ export interface AddJobResultOutput {
 export interface AddJobsRequest {
   'queue'?: (string);
   'jobs'?: (NewJob)[];
+  'retryAgeMs'?: (number);
 }
 
 export interface AddJobsRequestOutput {
   'queue': (string);
   'jobs': (NewJobOutput)[];
+  'retryAgeMs': (number);
 }
 
 export interface AddJobsResponse {
@@ -6588,6 +6592,40 @@ export interface AssignedPartitions {
 
 export interface AssignedPartitionsOutput {
   'positions': (RecordPositionOutput)[];
+}
+
+export interface AttemptBegun {
+}
+
+export interface AttemptBegunOutput {
+}
+
+export interface AttemptDelay {
+  'delayMs'?: (number);
+}
+
+export interface AttemptDelayOutput {
+  'delayMs': (number);
+}
+
+export interface AttemptReport {
+  'deliveryId'?: (Uint8Array);
+  'attempt'?: (number);
+  'begun'?: (AttemptBegun | null);
+  'failed'?: (AttemptDelay | null);
+  'postponed'?: (AttemptDelay | null);
+  'timedOut'?: (AttemptDelay | null);
+  'event'?: "begun"|"failed"|"postponed"|"timedOut";
+}
+
+export interface AttemptReportOutput {
+  'deliveryId': (Uint8Array);
+  'attempt': (number);
+  'begun'?: (AttemptBegunOutput | null);
+  'failed'?: (AttemptDelayOutput | null);
+  'postponed'?: (AttemptDelayOutput | null);
+  'timedOut'?: (AttemptDelayOutput | null);
+  'event'?: "begun"|"failed"|"postponed"|"timedOut";
 }
 
 export interface AwaitedChild {
@@ -6764,6 +6802,8 @@ export interface ConsumeJoin {
   'resumeTimeoutMs'?: (number);
   'streamNumber'?: (number);
   'paused'?: (ConsumerPartition)[];
+  'countAttempts'?: (boolean);
+  'partitionTimeoutMs'?: (number);
 }
 
 export interface ConsumeJoinOutput {
@@ -6783,6 +6823,8 @@ export interface ConsumeJoinOutput {
   'resumeTimeoutMs': (number);
   'streamNumber': (number);
   'paused': (ConsumerPartitionOutput)[];
+  'countAttempts': (boolean);
+  'partitionTimeoutMs': (number);
 }
 
 export interface ConsumeRecordsRequest {
@@ -6791,7 +6833,8 @@ export interface ConsumeRecordsRequest {
   'heartbeat'?: (Heartbeat | null);
   'release'?: (DeliveryIds | null);
   'pause'?: (ConsumerPartitions | null);
-  'kind'?: "join"|"acknowledge"|"heartbeat"|"release"|"pause";
+  'attempt'?: (AttemptReport | null);
+  'kind'?: "join"|"acknowledge"|"heartbeat"|"release"|"pause"|"attempt";
 }
 
 export interface ConsumeRecordsRequestOutput {
@@ -6800,7 +6843,8 @@ export interface ConsumeRecordsRequestOutput {
   'heartbeat'?: (HeartbeatOutput | null);
   'release'?: (DeliveryIdsOutput | null);
   'pause'?: (ConsumerPartitionsOutput | null);
-  'kind'?: "join"|"acknowledge"|"heartbeat"|"release"|"pause";
+  'attempt'?: (AttemptReportOutput | null);
+  'kind'?: "join"|"acknowledge"|"heartbeat"|"release"|"pause"|"attempt";
 }
 
 export interface ConsumeRecordsResponse {
@@ -6816,7 +6860,8 @@ export interface ConsumeRecordsResponse {
   'warning'?: (ItemError | null);
   'heartbeat'?: (Heartbeat | null);
   'recalled'?: (ConsumerPartitions | null);
-  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat"|"recalled";
+  'attemptStored'?: (AttemptReport | null);
+  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat"|"recalled"|"attemptStored";
 }
 
 export interface ConsumeRecordsResponseOutput {
@@ -6832,7 +6877,8 @@ export interface ConsumeRecordsResponseOutput {
   'warning'?: (ItemErrorOutput | null);
   'heartbeat'?: (HeartbeatOutput | null);
   'recalled'?: (ConsumerPartitionsOutput | null);
-  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat"|"recalled";
+  'attemptStored'?: (AttemptReportOutput | null);
+  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat"|"recalled"|"attemptStored";
 }
 
 export interface ConsumedRecords {
@@ -6880,10 +6926,12 @@ export type ConsumerGroupStateOutput = typeof ConsumerGroupState[keyof typeof Co
 
 export interface ConsumerJoined {
   'resumeToken'?: (Uint8Array);
+  'countsAttempts'?: (boolean);
 }
 
 export interface ConsumerJoinedOutput {
   'resumeToken': (Uint8Array);
+  'countsAttempts': (boolean);
 }
 
 export interface ConsumerPartition {
@@ -6984,6 +7032,24 @@ export interface DeleteQueueResponse {
 }
 
 export interface DeleteQueueResponseOutput {
+}
+
+export interface DeleteRecurringJobRequest {
+  'queue'?: (string);
+  'name'?: (string);
+}
+
+export interface DeleteRecurringJobRequestOutput {
+  'queue': (string);
+  'name': (string);
+}
+
+export interface DeleteRecurringJobResponse {
+  'found'?: (boolean);
+}
+
+export interface DeleteRecurringJobResponseOutput {
+  'found': (boolean);
 }
 
 export interface DeleteTopicRequest {
@@ -7578,6 +7644,24 @@ export interface ListQueuesResponseOutput {
   'nextPageToken': (string);
 }
 
+export interface ListRecurringJobsRequest {
+  'queue'?: (string);
+  'after'?: (string);
+}
+
+export interface ListRecurringJobsRequestOutput {
+  'queue': (string);
+  'after': (string);
+}
+
+export interface ListRecurringJobsResponse {
+  'schedules'?: (RecurringJob)[];
+}
+
+export interface ListRecurringJobsResponseOutput {
+  'schedules': (RecurringJobOutput)[];
+}
+
 export interface ListTopicsRequest {
   'prefix'?: (string);
   'pageSize'?: (number);
@@ -7864,6 +7948,30 @@ export interface ProducerStartedOutput {
   'resumeToken': (Uint8Array);
 }
 
+export interface PutRecurringJobRequest {
+  'queue'?: (string);
+  'name'?: (string);
+  'cron'?: (string);
+  'timeZone'?: (string);
+  'job'?: (NewJob | null);
+}
+
+export interface PutRecurringJobRequestOutput {
+  'queue': (string);
+  'name': (string);
+  'cron': (string);
+  'timeZone': (string);
+  'job': (NewJobOutput | null);
+}
+
+export interface PutRecurringJobResponse {
+  'nextAtMs'?: (number);
+}
+
+export interface PutRecurringJobResponseOutput {
+  'nextAtMs': (number);
+}
+
 export interface QueueBacklogLimit {
   'jobs'?: (number);
   'bytes'?: (number);
@@ -8110,6 +8218,8 @@ export interface ReceivedRecord {
   'value'?: (Uint8Array);
   'headers'?: (Header)[];
   'omittedBytes'?: (number);
+  'usedAttempts'?: (number);
+  'suspect'?: (boolean);
   '_key'?: "key";
   '_value'?: "value";
 }
@@ -8124,6 +8234,8 @@ export interface ReceivedRecordOutput {
   'value'?: (Uint8Array);
   'headers': (HeaderOutput)[];
   'omittedBytes': (number);
+  'usedAttempts': (number);
+  'suspect': (boolean);
   '_key'?: "key";
   '_value'?: "value";
 }
@@ -8178,6 +8290,20 @@ export interface RecordReceiptOutput {
   'partition': (number);
   'offset': (number);
   'duplicate': (boolean);
+}
+
+export interface RecurringJob {
+  'name'?: (string);
+  'cron'?: (string);
+  'timeZone'?: (string);
+  'nextAtMs'?: (number);
+}
+
+export interface RecurringJobOutput {
+  'name': (string);
+  'cron': (string);
+  'timeZone': (string);
+  'nextAtMs': (number);
 }
 
 export interface ReleaseJob {
@@ -8438,10 +8564,12 @@ export interface WorkerStartOutput {
 
 export interface WorkerStarted {
   'resumeToken'?: (Uint8Array);
+  'holdMs'?: (number);
 }
 
 export interface WorkerStartedOutput {
   'resumeToken': (Uint8Array);
+  'holdMs': (number);
 }
 
 export interface WorkerUpdate {
