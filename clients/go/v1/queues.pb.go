@@ -5195,7 +5195,8 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x1aCANCEL_OUTCOME_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18CANCEL_OUTCOME_CANCELLED\x10\x01\x12\x1b\n" +
 	"\x17CANCEL_OUTCOME_FINISHED\x10\x02\x12\x1c\n" +
-	"\x18CANCEL_OUTCOME_NOT_FOUND\x10\x032\x8d\b\n" +
+	"\x18CANCEL_OUTCOME_NOT_FOUND\x10\x032\xb6\n" +
+	"\n" +
 	"\fQueueService\x12D\n" +
 	"\aAddJobs\x12\x1b.tidemark.v1.AddJobsRequest\x1a\x1c.tidemark.v1.AddJobsResponse\x12D\n" +
 	"\aAddFlow\x12\x1b.tidemark.v1.AddFlowRequest\x1a\x1c.tidemark.v1.AddFlowResponse\x12P\n" +
@@ -5211,7 +5212,10 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\rListQueueJobs\x12!.tidemark.v1.ListQueueJobsRequest\x1a\".tidemark.v1.ListQueueJobsResponse\x12M\n" +
 	"\n" +
 	"ResendJobs\x12\x1e.tidemark.v1.ResendJobsRequest\x1a\x1f.tidemark.v1.ResendJobsResponse\x12P\n" +
-	"\vDiscardJobs\x12\x1f.tidemark.v1.DiscardJobsRequest\x1a .tidemark.v1.DiscardJobsResponseB\x18P\x01Z\x14tidemark/v1;tidemarkb\x06proto3"
+	"\vDiscardJobs\x12\x1f.tidemark.v1.DiscardJobsRequest\x1a .tidemark.v1.DiscardJobsResponse\x12\\\n" +
+	"\x0fPutRecurringJob\x12#.tidemark.v1.PutRecurringJobRequest\x1a$.tidemark.v1.PutRecurringJobResponse\x12e\n" +
+	"\x12DeleteRecurringJob\x12&.tidemark.v1.DeleteRecurringJobRequest\x1a'.tidemark.v1.DeleteRecurringJobResponse\x12b\n" +
+	"\x11ListRecurringJobs\x12%.tidemark.v1.ListRecurringJobsRequest\x1a&.tidemark.v1.ListRecurringJobsResponseB\x18P\x01Z\x14tidemark/v1;tidemarkb\x06proto3"
 
 var (
 	file_tidemark_v1_queues_proto_rawDescOnce sync.Once
@@ -5365,21 +5369,27 @@ var file_tidemark_v1_queues_proto_depIdxs = []int32{
 	51, // 64: tidemark.v1.QueueService.ListQueueJobs:input_type -> tidemark.v1.ListQueueJobsRequest
 	53, // 65: tidemark.v1.QueueService.ResendJobs:input_type -> tidemark.v1.ResendJobsRequest
 	55, // 66: tidemark.v1.QueueService.DiscardJobs:input_type -> tidemark.v1.DiscardJobsRequest
-	6,  // 67: tidemark.v1.QueueService.AddJobs:output_type -> tidemark.v1.AddJobsResponse
-	10, // 68: tidemark.v1.QueueService.AddFlow:output_type -> tidemark.v1.AddFlowResponse
-	12, // 69: tidemark.v1.QueueService.GetChildren:output_type -> tidemark.v1.GetChildrenResponse
-	25, // 70: tidemark.v1.QueueService.ProcessJobs:output_type -> tidemark.v1.ProcessJobsResponse
-	32, // 71: tidemark.v1.QueueService.GetJobCounts:output_type -> tidemark.v1.GetJobCountsResponse
-	34, // 72: tidemark.v1.QueueService.FindJob:output_type -> tidemark.v1.FindJobResponse
-	41, // 73: tidemark.v1.QueueService.WaitForJob:output_type -> tidemark.v1.WaitForJobResponse
-	43, // 74: tidemark.v1.QueueService.WatchJobs:output_type -> tidemark.v1.WatchJobsResponse
-	48, // 75: tidemark.v1.QueueService.CancelJob:output_type -> tidemark.v1.CancelJobResponse
-	50, // 76: tidemark.v1.QueueService.RunJobNow:output_type -> tidemark.v1.RunJobNowResponse
-	52, // 77: tidemark.v1.QueueService.ListQueueJobs:output_type -> tidemark.v1.ListQueueJobsResponse
-	54, // 78: tidemark.v1.QueueService.ResendJobs:output_type -> tidemark.v1.ResendJobsResponse
-	56, // 79: tidemark.v1.QueueService.DiscardJobs:output_type -> tidemark.v1.DiscardJobsResponse
-	67, // [67:80] is the sub-list for method output_type
-	54, // [54:67] is the sub-list for method input_type
+	57, // 67: tidemark.v1.QueueService.PutRecurringJob:input_type -> tidemark.v1.PutRecurringJobRequest
+	59, // 68: tidemark.v1.QueueService.DeleteRecurringJob:input_type -> tidemark.v1.DeleteRecurringJobRequest
+	61, // 69: tidemark.v1.QueueService.ListRecurringJobs:input_type -> tidemark.v1.ListRecurringJobsRequest
+	6,  // 70: tidemark.v1.QueueService.AddJobs:output_type -> tidemark.v1.AddJobsResponse
+	10, // 71: tidemark.v1.QueueService.AddFlow:output_type -> tidemark.v1.AddFlowResponse
+	12, // 72: tidemark.v1.QueueService.GetChildren:output_type -> tidemark.v1.GetChildrenResponse
+	25, // 73: tidemark.v1.QueueService.ProcessJobs:output_type -> tidemark.v1.ProcessJobsResponse
+	32, // 74: tidemark.v1.QueueService.GetJobCounts:output_type -> tidemark.v1.GetJobCountsResponse
+	34, // 75: tidemark.v1.QueueService.FindJob:output_type -> tidemark.v1.FindJobResponse
+	41, // 76: tidemark.v1.QueueService.WaitForJob:output_type -> tidemark.v1.WaitForJobResponse
+	43, // 77: tidemark.v1.QueueService.WatchJobs:output_type -> tidemark.v1.WatchJobsResponse
+	48, // 78: tidemark.v1.QueueService.CancelJob:output_type -> tidemark.v1.CancelJobResponse
+	50, // 79: tidemark.v1.QueueService.RunJobNow:output_type -> tidemark.v1.RunJobNowResponse
+	52, // 80: tidemark.v1.QueueService.ListQueueJobs:output_type -> tidemark.v1.ListQueueJobsResponse
+	54, // 81: tidemark.v1.QueueService.ResendJobs:output_type -> tidemark.v1.ResendJobsResponse
+	56, // 82: tidemark.v1.QueueService.DiscardJobs:output_type -> tidemark.v1.DiscardJobsResponse
+	58, // 83: tidemark.v1.QueueService.PutRecurringJob:output_type -> tidemark.v1.PutRecurringJobResponse
+	60, // 84: tidemark.v1.QueueService.DeleteRecurringJob:output_type -> tidemark.v1.DeleteRecurringJobResponse
+	62, // 85: tidemark.v1.QueueService.ListRecurringJobs:output_type -> tidemark.v1.ListRecurringJobsResponse
+	70, // [70:86] is the sub-list for method output_type
+	54, // [54:70] is the sub-list for method input_type
 	54, // [54:54] is the sub-list for extension type_name
 	54, // [54:54] is the sub-list for extension extendee
 	0,  // [0:54] is the sub-list for field type_name

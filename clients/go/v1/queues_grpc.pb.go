@@ -19,19 +19,22 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	QueueService_AddJobs_FullMethodName       = "/tidemark.v1.QueueService/AddJobs"
-	QueueService_AddFlow_FullMethodName       = "/tidemark.v1.QueueService/AddFlow"
-	QueueService_GetChildren_FullMethodName   = "/tidemark.v1.QueueService/GetChildren"
-	QueueService_ProcessJobs_FullMethodName   = "/tidemark.v1.QueueService/ProcessJobs"
-	QueueService_GetJobCounts_FullMethodName  = "/tidemark.v1.QueueService/GetJobCounts"
-	QueueService_FindJob_FullMethodName       = "/tidemark.v1.QueueService/FindJob"
-	QueueService_WaitForJob_FullMethodName    = "/tidemark.v1.QueueService/WaitForJob"
-	QueueService_WatchJobs_FullMethodName     = "/tidemark.v1.QueueService/WatchJobs"
-	QueueService_CancelJob_FullMethodName     = "/tidemark.v1.QueueService/CancelJob"
-	QueueService_RunJobNow_FullMethodName     = "/tidemark.v1.QueueService/RunJobNow"
-	QueueService_ListQueueJobs_FullMethodName = "/tidemark.v1.QueueService/ListQueueJobs"
-	QueueService_ResendJobs_FullMethodName    = "/tidemark.v1.QueueService/ResendJobs"
-	QueueService_DiscardJobs_FullMethodName   = "/tidemark.v1.QueueService/DiscardJobs"
+	QueueService_AddJobs_FullMethodName            = "/tidemark.v1.QueueService/AddJobs"
+	QueueService_AddFlow_FullMethodName            = "/tidemark.v1.QueueService/AddFlow"
+	QueueService_GetChildren_FullMethodName        = "/tidemark.v1.QueueService/GetChildren"
+	QueueService_ProcessJobs_FullMethodName        = "/tidemark.v1.QueueService/ProcessJobs"
+	QueueService_GetJobCounts_FullMethodName       = "/tidemark.v1.QueueService/GetJobCounts"
+	QueueService_FindJob_FullMethodName            = "/tidemark.v1.QueueService/FindJob"
+	QueueService_WaitForJob_FullMethodName         = "/tidemark.v1.QueueService/WaitForJob"
+	QueueService_WatchJobs_FullMethodName          = "/tidemark.v1.QueueService/WatchJobs"
+	QueueService_CancelJob_FullMethodName          = "/tidemark.v1.QueueService/CancelJob"
+	QueueService_RunJobNow_FullMethodName          = "/tidemark.v1.QueueService/RunJobNow"
+	QueueService_ListQueueJobs_FullMethodName      = "/tidemark.v1.QueueService/ListQueueJobs"
+	QueueService_ResendJobs_FullMethodName         = "/tidemark.v1.QueueService/ResendJobs"
+	QueueService_DiscardJobs_FullMethodName        = "/tidemark.v1.QueueService/DiscardJobs"
+	QueueService_PutRecurringJob_FullMethodName    = "/tidemark.v1.QueueService/PutRecurringJob"
+	QueueService_DeleteRecurringJob_FullMethodName = "/tidemark.v1.QueueService/DeleteRecurringJob"
+	QueueService_ListRecurringJobs_FullMethodName  = "/tidemark.v1.QueueService/ListRecurringJobs"
 )
 
 // QueueServiceClient is the client API for QueueService service.
@@ -96,6 +99,15 @@ type QueueServiceClient interface {
 	ResendJobs(ctx context.Context, in *ResendJobsRequest, opts ...grpc.CallOption) (*ResendJobsResponse, error)
 	// Removes dead jobs. A failed call may have removed some of them, and can be repeated.
 	DiscardJobs(ctx context.Context, in *DiscardJobsRequest, opts ...grpc.CallOption) (*DiscardJobsResponse, error)
+	// Adds a job each time a cron expression matches, also while no application runs. It replaces the schedule
+	// with the same name, and creates a missing queue. Putting the same schedule again neither skips nor repeats
+	// a run, so every process can do it when it starts.
+	PutRecurringJob(ctx context.Context, in *PutRecurringJobRequest, opts ...grpc.CallOption) (*PutRecurringJobResponse, error)
+	// Removes a schedule. The jobs that it has added stay. Only the user who has put a schedule, or one who may
+	// delete the queue's topic, can remove or replace it.
+	DeleteRecurringJob(ctx context.Context, in *DeleteRecurringJobRequest, opts ...grpc.CallOption) (*DeleteRecurringJobResponse, error)
+	// Lists the schedules of a queue. A user who may add jobs but not read them sees only that user's schedules.
+	ListRecurringJobs(ctx context.Context, in *ListRecurringJobsRequest, opts ...grpc.CallOption) (*ListRecurringJobsResponse, error)
 }
 
 type queueServiceClient struct {
@@ -257,6 +269,36 @@ func (c *queueServiceClient) DiscardJobs(ctx context.Context, in *DiscardJobsReq
 	return out, nil
 }
 
+func (c *queueServiceClient) PutRecurringJob(ctx context.Context, in *PutRecurringJobRequest, opts ...grpc.CallOption) (*PutRecurringJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PutRecurringJobResponse)
+	err := c.cc.Invoke(ctx, QueueService_PutRecurringJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) DeleteRecurringJob(ctx context.Context, in *DeleteRecurringJobRequest, opts ...grpc.CallOption) (*DeleteRecurringJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteRecurringJobResponse)
+	err := c.cc.Invoke(ctx, QueueService_DeleteRecurringJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) ListRecurringJobs(ctx context.Context, in *ListRecurringJobsRequest, opts ...grpc.CallOption) (*ListRecurringJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListRecurringJobsResponse)
+	err := c.cc.Invoke(ctx, QueueService_ListRecurringJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // QueueServiceServer is the server API for QueueService service.
 // All implementations must embed UnimplementedQueueServiceServer
 // for forward compatibility.
@@ -319,6 +361,15 @@ type QueueServiceServer interface {
 	ResendJobs(context.Context, *ResendJobsRequest) (*ResendJobsResponse, error)
 	// Removes dead jobs. A failed call may have removed some of them, and can be repeated.
 	DiscardJobs(context.Context, *DiscardJobsRequest) (*DiscardJobsResponse, error)
+	// Adds a job each time a cron expression matches, also while no application runs. It replaces the schedule
+	// with the same name, and creates a missing queue. Putting the same schedule again neither skips nor repeats
+	// a run, so every process can do it when it starts.
+	PutRecurringJob(context.Context, *PutRecurringJobRequest) (*PutRecurringJobResponse, error)
+	// Removes a schedule. The jobs that it has added stay. Only the user who has put a schedule, or one who may
+	// delete the queue's topic, can remove or replace it.
+	DeleteRecurringJob(context.Context, *DeleteRecurringJobRequest) (*DeleteRecurringJobResponse, error)
+	// Lists the schedules of a queue. A user who may add jobs but not read them sees only that user's schedules.
+	ListRecurringJobs(context.Context, *ListRecurringJobsRequest) (*ListRecurringJobsResponse, error)
 	mustEmbedUnimplementedQueueServiceServer()
 }
 
@@ -367,6 +418,15 @@ func (UnimplementedQueueServiceServer) ResendJobs(context.Context, *ResendJobsRe
 }
 func (UnimplementedQueueServiceServer) DiscardJobs(context.Context, *DiscardJobsRequest) (*DiscardJobsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method DiscardJobs not implemented")
+}
+func (UnimplementedQueueServiceServer) PutRecurringJob(context.Context, *PutRecurringJobRequest) (*PutRecurringJobResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method PutRecurringJob not implemented")
+}
+func (UnimplementedQueueServiceServer) DeleteRecurringJob(context.Context, *DeleteRecurringJobRequest) (*DeleteRecurringJobResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method DeleteRecurringJob not implemented")
+}
+func (UnimplementedQueueServiceServer) ListRecurringJobs(context.Context, *ListRecurringJobsRequest) (*ListRecurringJobsResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListRecurringJobs not implemented")
 }
 func (UnimplementedQueueServiceServer) mustEmbedUnimplementedQueueServiceServer() {}
 func (UnimplementedQueueServiceServer) testEmbeddedByValue()                      {}
@@ -598,6 +658,60 @@ func _QueueService_DiscardJobs_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _QueueService_PutRecurringJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutRecurringJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).PutRecurringJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_PutRecurringJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).PutRecurringJob(ctx, req.(*PutRecurringJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_DeleteRecurringJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteRecurringJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).DeleteRecurringJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_DeleteRecurringJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).DeleteRecurringJob(ctx, req.(*DeleteRecurringJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_ListRecurringJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRecurringJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).ListRecurringJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_ListRecurringJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).ListRecurringJobs(ctx, req.(*ListRecurringJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // QueueService_ServiceDesc is the grpc.ServiceDesc for QueueService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -644,6 +758,18 @@ var QueueService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DiscardJobs",
 			Handler:    _QueueService_DiscardJobs_Handler,
+		},
+		{
+			MethodName: "PutRecurringJob",
+			Handler:    _QueueService_PutRecurringJob_Handler,
+		},
+		{
+			MethodName: "DeleteRecurringJob",
+			Handler:    _QueueService_DeleteRecurringJob_Handler,
+		},
+		{
+			MethodName: "ListRecurringJobs",
+			Handler:    _QueueService_ListRecurringJobs_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -37,6 +37,7 @@ export type { CompletedJob } from './jobs/job-history.ts';
 export { HandlerError } from './jobs/job-waits.ts';
 export type { QueueJob } from './connect/queue-worker.ts';
 export type { AddOptions, CronOptions, ProcessOptions, QueueOptions } from './connect/queue-arguments.ts';
+export type { RecurringJob } from './connect/recurring-jobs.ts';
 export type { Queue } from './connect/queue.ts';
 export type { SendOptions } from './connect/record-options.ts';
 export { Postpone, RetryAfter, UnrecoverableError } from './jobs/retries.ts';

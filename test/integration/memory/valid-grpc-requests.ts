@@ -198,6 +198,9 @@ export const VALID_GRPC_REQUESTS: Readonly<Record<string, ValidRequest>> = {
       await scene.call('AddFlow', { jobs: [root, ...JOBS.map((job) => ({ queue: QUEUE, job, parent: 0 }))] });
       return { queue: QUEUE, id: root.job.id };
     }),
+  PutRecurringJob: () => ({ queue: QUEUE, name: 'yearly', cron: '@yearly', job: { data: BYTES } }),
+  DeleteRecurringJob: () => ({ queue: QUEUE, name: 'yearly' }),
+  ListRecurringJobs: () => ({ queue: QUEUE }),
   FindJob: (scene) => scene.job(),
   CancelJob: (scene) => scene.job(),
   WaitForJob: async (scene) => ({ ...(await scene.job()), liveness: { heartbeatIntervalMs: 1000 } }),

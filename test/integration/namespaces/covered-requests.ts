@@ -33,7 +33,7 @@ export const grpcCoverage: Coverage = {
     DescribeConsumerGroup DescribeQueue DescribeTopic ResetConsumerGroup
     CommitTransaction NotifyConsumer TxnHeartbeat
     CreateBackup DescribeBackup PruneBackups VerifyBackup
-    AddFlow AddParents GetChildren
+    AddFlow AddParents GetChildren DeleteRecurringJob ListRecurringJobs PutRecurringJob
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs RunJobNow WaitForJob WatchJobs JobEventStream
     UpdateQueue EnsureQueue RemoveQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreCluster RestoreTopic WatchMetadata`),
   neverDenied: {

@@ -119,6 +119,7 @@ export const writtenRequests: Readonly<Record<string, (target: Target) => object
   DescribeConfig: configResource,
   ProcessJobs: ({ topic }) => ({ start: { queue: topic, slots: 1 } }),
   ProduceRecordStream: ({ topic }) => ({ start: { topics: [topic] } }),
+  PutRecurringJob: ({ topic }) => ({ queue: topic, name: 'x', cron: '@daily' }),
   ReadRecords: ({ topic }) => ({ topic }),
   ResetConsumerGroup: ({ topic, group }) => ({ topic, group, timestampMs: 0 }),
   WaitForJob: ({ topic }) => ({ queue: topic, id: 'x' }),

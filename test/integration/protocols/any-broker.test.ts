@@ -77,6 +77,9 @@ async function useQueue({ call, open }: Balancer, poll: Stubs, queue: string): P
   expect(await call('GetJobCounts', { queue })).to.include({ dead: 0, delayed: 0 });
   await call('AddFlow', { jobs: ['parent', 'child'].map((id) => ({ queue, job: { id, data: value } })) });
   expect((await call('GetChildren', { queue, id: 'parent' })).children).to.have.length(1);
+  await call('PutRecurringJob', { queue, name: 'yearly', cron: '@yearly', job: { data: value } });
+  expect((await call('ListRecurringJobs', { queue })).schedules).to.have.length(1);
+  expect(await call('DeleteRecurringJob', { queue, name: 'yearly' })).to.include({ found: true });
   await call('DeleteQueue', { queue });
   expect(await statusName(call('DescribeQueue', { queue }))).to.equal('NOT_FOUND');
 }

@@ -535,6 +535,9 @@ describe('QueueService', () => {
       'ListQueueJobs',
       'ResendJobs',
       'DiscardJobs',
+      'PutRecurringJob',
+      'DeleteRecurringJob',
+      'ListRecurringJobs',
     ] as const) {
       const call = bob.caller.call(queueService[name] as typeof queueService.FindJob, request);
       expect(await call.catch(errorName), name).to.match(/AUTHORIZATION_FAILED$/);

@@ -146,6 +146,14 @@ describe('app create @extended', () => {
     await mails.add('two', { id: 'two' });
     expect(await mails.wait('two')).to.equal(0);
     await mails.cron('daily', '0 0 1 1 *', 'report');
+    await client(await create('other --add-jobs mails'))
+      .queue('mails')
+      .cron('foreign', '@yearly', 'report');
+    const names = async (queue: typeof mails) => (await queue.crons()).map(({ name }) => name);
+    expect(await names(mails)).to.deep.equal(['daily']);
+    expect(await names(mailer.queue('mails'))).to.deep.equal(['daily', 'foreign']);
+    expect(await mails.removeCron('foreign').catch(String)).to.contain('belongs to another user');
+    expect(await mails.removeCron('daily')).to.equal(true);
     await create('web --add-flows mails');
     await web.addFlow({ queue: mails, id: 'parent', data: 1, children: [{ queue: 'mails', data: 2 }] });
     expect(await mails.wait('parent')).to.equal(1);
@@ -175,6 +183,10 @@ describe('app create @extended', () => {
     await member.leave();
     expect(member.errors).to.deep.equal([]);
 
+    const schedule = { queue: 'images', name: 'yearly' };
+    await source.call(queueService.PutRecurringJob, { ...schedule, cron: '@yearly' });
+    expect((await source.call(queueService.ListRecurringJobs, schedule)).schedules).to.have.length(1);
+    expect(await source.call(queueService.DeleteRecurringJob, schedule)).to.include({ found: true });
     await source.call(queueService.AddFlow, {
       jobs: ['parent', 'child'].map((id) => ({ queue: 'images', job: { id, data } })),
     });
@@ -202,6 +214,10 @@ describe('app create @extended', () => {
     await caller.call(queueService.AddFlow, {
       jobs: ['parent', 'child'].map((id) => ({ queue: 'team.jobs', job: { id } })),
     });
+    const schedule = { queue: 'team.jobs', name: 'yearly' };
+    await caller.call(queueService.PutRecurringJob, { ...schedule, cron: '@yearly' });
+    expect((await caller.call(queueService.ListRecurringJobs, schedule)).schedules).to.have.length(1);
+    expect(await caller.call(queueService.DeleteRecurringJob, schedule)).to.include({ found: true });
     expect(await run('app create member --produce team.orders', 2)).to.contain('belongs to a namespace');
   });
 

@@ -15,7 +15,6 @@ import type { JobEvents, JobEventsOptions } from '../jobs/job-waits.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../jobs/jobs.ts';
 import { toWireDeclaration, type QueueChanges } from '../jobs/queue-options.ts';
 import type { Binding } from '../binding.ts';
-import { partitionForKey } from '../producer/partitioner.ts';
 import { requireKnownProperties } from '../settings/option-checks.ts';
 import { addResult, type AddResult } from './add-result.ts';
 import {
@@ -47,6 +46,12 @@ import {
 import type { Declare, QueueDeclaration } from './queue-declaration.ts';
 import { QueueResults, type WaitOptions } from './queue-results.ts';
 import { QueueWorker, type QueueJob, type QueueWorkerOptions } from './queue-worker.ts';
+import {
+  listRecurringJobs,
+  putRecurringJob,
+  removeRecurringJob,
+  type RecurringJob,
+} from './recurring-jobs.ts';
 import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs } from './time-limit.ts';
@@ -57,15 +62,6 @@ export interface QueueBindings {
   readonly topic: string;
   readonly bindings: readonly Binding[];
 }
-
-/**
- * Converts a six-field cron expression from BullMQ's style to Quartz's, which needs `?` in one of the two day
- * fields. Only `*` and named weekdays are converted, because the two styles number weekdays differently.
- */
-const withQuartzDays = (expression: string): string =>
-  expression
-    .replace(/^(\s*(?:[^\s?]+\s+){5})\*\s*$/, '$1?')
-    .replace(/^(\s*(?:\S+\s+){3})\*(\s+\S+\s+[a-z]{3}(?:[,-][a-z]{3})*\s*)$/i, '$1?$2');
 
 /**
  * Throws if a JavaScript caller has omitted the limit, because the call would otherwise silently change
@@ -206,41 +202,9 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(async () => {
       requireString('the expression', expression, 'cron(name, expression, data, options)');
       requireKnownProperties('cron', cronOptions, options);
-      const {
-        topic,
-        key = null,
-        value = null,
-        headers,
-      } = toJobRecord(this.name, this.#format, data, options);
-      const { timeZone = 'UTC' } = options;
-      const deadline = this.#clients.sendDeadline();
-      const setUp = this.#ensureExists().then(async () => {
-        const all = await this.#partitions();
-        const own = key === null ? 0 : partitionForKey(key, all.length);
-        // First remove the schedule from all other partitions, in case its key has changed. If the removal
-        // came after the write, two concurrent deployments with different keys could delete each other's
-        // schedule and leave none.
-        await this.#removeCron(
-          name,
-          all.filter((each) => each !== own),
-        );
-        return own;
-      });
-      await deadline.waitForSetUp(this.name, setUp);
-      const partition = await setUp;
-      const record = {
-        topic,
-        partition,
-        name,
-        cron: withQuartzDays(expression),
-        timeZone,
-        key,
-        value,
-        headers,
-      };
-      return new Date(
-        await this.#clients.provisioner.admin.schedules.putRecurring(record, { timeoutMs: deadline.leftMs }),
-      );
+      const record = toJobRecord(this.name, this.#format, data, options);
+      const schedule = { name, expression, timeZone: options.timeZone };
+      return putRecurringJob(this.#clients, schedule, record, () => this.#ensureExists());
     });
   }
 
@@ -249,7 +213,15 @@ export class Queue<T = unknown, R = unknown> {
    * name.
    */
   removeCron(name: string): Promise<boolean> {
-    return this.#ifExists(async () => this.#removeCron(name, await this.#partitions()), false);
+    return this.#ifExists((admin) => removeRecurringJob(admin, this.name, name), false);
+  }
+
+  /**
+   * Lists the schedules of the queue by name. A user who may add jobs but not read them sees only that user's
+   * schedules.
+   */
+  crons(): Promise<RecurringJob[]> {
+    return this.#ifExists((admin) => listRecurringJobs(admin, this.name), []);
   }
 
   /**
@@ -536,23 +508,6 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(async () =>
       (await admin.queues.find(this.name, { allowStale: true })) === undefined ? otherwise : work(admin),
     );
-  }
-
-  async #partitions(): Promise<readonly number[]> {
-    const { queues } = this.#clients.provisioner.admin;
-    return [...Array((await queues.describe(this.name, { allowStale: true })).partitions).keys()];
-  }
-
-  /**
-   * Cancels the named schedule in each of these partitions. A schedule lives in the partition of its key,
-   * which is not known here.
-   */
-  async #removeCron(name: string, partitions: readonly number[]): Promise<boolean> {
-    const { schedules } = this.#clients.provisioner.admin;
-    const outcomes = await Promise.all(
-      partitions.map((partition) => schedules.cancelRecurring({ topic: this.name, partition }, name)),
-    );
-    return outcomes.includes('CANCELLED');
   }
 
   /**

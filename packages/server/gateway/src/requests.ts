@@ -12,4 +12,5 @@ export {
   resendJobs,
   runJobNow,
 } from './queues/manage-jobs.ts';
+export { deleteRecurringJob, listRecurringJobs, putRecurringJob } from './queues/recurring-jobs.ts';
 export { commitTransaction } from './transactions/commit-transaction.ts';

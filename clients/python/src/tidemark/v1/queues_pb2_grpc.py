@@ -87,6 +87,21 @@ class QueueServiceStub(object):
                 request_serializer=tidemark_dot_v1_dot_queues__pb2.DiscardJobsRequest.SerializeToString,
                 response_deserializer=tidemark_dot_v1_dot_queues__pb2.DiscardJobsResponse.FromString,
                 )
+        self.PutRecurringJob = channel.unary_unary(
+                '/tidemark.v1.QueueService/PutRecurringJob',
+                request_serializer=tidemark_dot_v1_dot_queues__pb2.PutRecurringJobRequest.SerializeToString,
+                response_deserializer=tidemark_dot_v1_dot_queues__pb2.PutRecurringJobResponse.FromString,
+                )
+        self.DeleteRecurringJob = channel.unary_unary(
+                '/tidemark.v1.QueueService/DeleteRecurringJob',
+                request_serializer=tidemark_dot_v1_dot_queues__pb2.DeleteRecurringJobRequest.SerializeToString,
+                response_deserializer=tidemark_dot_v1_dot_queues__pb2.DeleteRecurringJobResponse.FromString,
+                )
+        self.ListRecurringJobs = channel.unary_unary(
+                '/tidemark.v1.QueueService/ListRecurringJobs',
+                request_serializer=tidemark_dot_v1_dot_queues__pb2.ListRecurringJobsRequest.SerializeToString,
+                response_deserializer=tidemark_dot_v1_dot_queues__pb2.ListRecurringJobsResponse.FromString,
+                )
 
 
 class QueueServiceServicer(object):
@@ -214,6 +229,30 @@ class QueueServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PutRecurringJob(self, request, context):
+        """Adds a job each time a cron expression matches, also while no application runs. It replaces the schedule
+        with the same name, and creates a missing queue. Putting the same schedule again neither skips nor repeats
+        a run, so every process can do it when it starts.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteRecurringJob(self, request, context):
+        """Removes a schedule. The jobs that it has added stay. Only the user who has put a schedule, or one who may
+        delete the queue's topic, can remove or replace it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListRecurringJobs(self, request, context):
+        """Lists the schedules of a queue. A user who may add jobs but not read them sees only that user's schedules.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_QueueServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -281,6 +320,21 @@ def add_QueueServiceServicer_to_server(servicer, server):
                     servicer.DiscardJobs,
                     request_deserializer=tidemark_dot_v1_dot_queues__pb2.DiscardJobsRequest.FromString,
                     response_serializer=tidemark_dot_v1_dot_queues__pb2.DiscardJobsResponse.SerializeToString,
+            ),
+            'PutRecurringJob': grpc.unary_unary_rpc_method_handler(
+                    servicer.PutRecurringJob,
+                    request_deserializer=tidemark_dot_v1_dot_queues__pb2.PutRecurringJobRequest.FromString,
+                    response_serializer=tidemark_dot_v1_dot_queues__pb2.PutRecurringJobResponse.SerializeToString,
+            ),
+            'DeleteRecurringJob': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteRecurringJob,
+                    request_deserializer=tidemark_dot_v1_dot_queues__pb2.DeleteRecurringJobRequest.FromString,
+                    response_serializer=tidemark_dot_v1_dot_queues__pb2.DeleteRecurringJobResponse.SerializeToString,
+            ),
+            'ListRecurringJobs': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListRecurringJobs,
+                    request_deserializer=tidemark_dot_v1_dot_queues__pb2.ListRecurringJobsRequest.FromString,
+                    response_serializer=tidemark_dot_v1_dot_queues__pb2.ListRecurringJobsResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -518,5 +572,56 @@ class QueueService(object):
         return grpc.experimental.unary_unary(request, target, '/tidemark.v1.QueueService/DiscardJobs',
             tidemark_dot_v1_dot_queues__pb2.DiscardJobsRequest.SerializeToString,
             tidemark_dot_v1_dot_queues__pb2.DiscardJobsResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def PutRecurringJob(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/tidemark.v1.QueueService/PutRecurringJob',
+            tidemark_dot_v1_dot_queues__pb2.PutRecurringJobRequest.SerializeToString,
+            tidemark_dot_v1_dot_queues__pb2.PutRecurringJobResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def DeleteRecurringJob(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/tidemark.v1.QueueService/DeleteRecurringJob',
+            tidemark_dot_v1_dot_queues__pb2.DeleteRecurringJobRequest.SerializeToString,
+            tidemark_dot_v1_dot_queues__pb2.DeleteRecurringJobResponse.FromString,
+            options, channel_credentials,
+            insecure, call_credentials, compression, wait_for_ready, timeout, metadata)
+
+    @staticmethod
+    def ListRecurringJobs(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(request, target, '/tidemark.v1.QueueService/ListRecurringJobs',
+            tidemark_dot_v1_dot_queues__pb2.ListRecurringJobsRequest.SerializeToString,
+            tidemark_dot_v1_dot_queues__pb2.ListRecurringJobsResponse.FromString,
             options, channel_credentials,
             insecure, call_credentials, compression, wait_for_ready, timeout, metadata)

@@ -111,6 +111,26 @@ class QueueServiceStub:
         tidemark.v1.queues_pb2.DiscardJobsResponse,
     ]
     """Removes dead jobs. A failed call may have removed some of them, and can be repeated."""
+    PutRecurringJob: grpc.UnaryUnaryMultiCallable[
+        tidemark.v1.queues_pb2.PutRecurringJobRequest,
+        tidemark.v1.queues_pb2.PutRecurringJobResponse,
+    ]
+    """Adds a job each time a cron expression matches, also while no application runs. It replaces the schedule
+    with the same name, and creates a missing queue. Putting the same schedule again neither skips nor repeats
+    a run, so every process can do it when it starts.
+    """
+    DeleteRecurringJob: grpc.UnaryUnaryMultiCallable[
+        tidemark.v1.queues_pb2.DeleteRecurringJobRequest,
+        tidemark.v1.queues_pb2.DeleteRecurringJobResponse,
+    ]
+    """Removes a schedule. The jobs that it has added stay. Only the user who has put a schedule, or one who may
+    delete the queue's topic, can remove or replace it.
+    """
+    ListRecurringJobs: grpc.UnaryUnaryMultiCallable[
+        tidemark.v1.queues_pb2.ListRecurringJobsRequest,
+        tidemark.v1.queues_pb2.ListRecurringJobsResponse,
+    ]
+    """Lists the schedules of a queue. A user who may add jobs but not read them sees only that user's schedules."""
 
 class QueueServiceServicer(metaclass=abc.ABCMeta):
     """Job queues for clients in any language. A client connects to any broker, and that broker finds the others,
@@ -241,5 +261,31 @@ class QueueServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> tidemark.v1.queues_pb2.DiscardJobsResponse:
         """Removes dead jobs. A failed call may have removed some of them, and can be repeated."""
+    @abc.abstractmethod
+    def PutRecurringJob(
+        self,
+        request: tidemark.v1.queues_pb2.PutRecurringJobRequest,
+        context: grpc.ServicerContext,
+    ) -> tidemark.v1.queues_pb2.PutRecurringJobResponse:
+        """Adds a job each time a cron expression matches, also while no application runs. It replaces the schedule
+        with the same name, and creates a missing queue. Putting the same schedule again neither skips nor repeats
+        a run, so every process can do it when it starts.
+        """
+    @abc.abstractmethod
+    def DeleteRecurringJob(
+        self,
+        request: tidemark.v1.queues_pb2.DeleteRecurringJobRequest,
+        context: grpc.ServicerContext,
+    ) -> tidemark.v1.queues_pb2.DeleteRecurringJobResponse:
+        """Removes a schedule. The jobs that it has added stay. Only the user who has put a schedule, or one who may
+        delete the queue's topic, can remove or replace it.
+        """
+    @abc.abstractmethod
+    def ListRecurringJobs(
+        self,
+        request: tidemark.v1.queues_pb2.ListRecurringJobsRequest,
+        context: grpc.ServicerContext,
+    ) -> tidemark.v1.queues_pb2.ListRecurringJobsResponse:
+        """Lists the schedules of a queue. A user who may add jobs but not read them sees only that user's schedules."""
 
 def add_QueueServiceServicer_to_server(servicer: QueueServiceServicer, server: grpc.Server) -> None: ...

@@ -21,7 +21,7 @@ import {
 export const listRecurringRecords = defineRequest({
   name: 'ListRecurringRecords',
   cost: perEntry,
-  allow: onTopics('partitions', 'read'),
+  allow: onTopics('partitions', 'read', { orOperation: 'write' }),
   async handle(
     context: BrokerContext,
     { partitions, name: wanted }: ListRecurringRecordsRequestOutput,
@@ -42,7 +42,7 @@ export const listRecurringRecords = defineRequest({
       context,
       partitions,
       () => 0,
-      async (_wire, destination) => {
+      async (_wire, destination, topic) => {
         const listed = await callScheduleCoordinator(
           context,
           'listRecurring',
@@ -51,18 +51,20 @@ export const listRecurringRecords = defineRequest({
         );
         if (isFailure(listed)) return listed;
         quota?.use('consumer_byte_rate', listed.payload?.length ?? 0);
-        const records = listed.records.map(
-          ({ name, expression, timeZone, dueMs, lastMs, owner, pauseReason }) => ({
-            name,
-            cron: expression,
-            timeZone,
-            nextAtMs: dueMs,
-            lastAtMs: lastMs ?? 0,
-            owner: owner ?? '',
-            pauseReason: pauseReason ?? '',
-            content: listed.payload === undefined ? null : decodeScheduleContent(listed.payload),
-          }),
-        );
+        // A user who may only write sees that user's own records.
+        const { caller } = call;
+        const mayRead = context.authorizer.allows(caller, 'read', 'topic', topic);
+        const visible = listed.records.filter(({ owner }) => mayRead || owner === caller.principal);
+        const records = visible.map(({ name, expression, timeZone, dueMs, lastMs, owner, pauseReason }) => ({
+          name,
+          cron: expression,
+          timeZone,
+          nextAtMs: dueMs,
+          lastAtMs: lastMs ?? 0,
+          owner: owner ?? '',
+          pauseReason: pauseReason ?? '',
+          content: listed.payload === undefined ? null : decodeScheduleContent(listed.payload),
+        }));
         return { records };
       },
     );
