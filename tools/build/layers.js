@@ -211,7 +211,7 @@ export const layers = {
       'net',
       'grpc',
     ],
-    libraries: ['@opentelemetry/api'],
+    libraries: ['@opentelemetry/api', 'lossless-json'],
   },
   gateway: {
     kind: 'edge',

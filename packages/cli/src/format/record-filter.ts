@@ -1,5 +1,6 @@
 // The conditions of `consume --filter`: FIELD OPERATOR TEXT, compiled once. Values are compared as text. A
 // missing field or a value that is not JSON never matches `=` or `~`.
+import { parseExactly, stringifyExactly } from '@tidemark/client/exact-json';
 import type { RecordView } from '@tidemark/operations';
 import { usageFailure } from '../exit.ts';
 
@@ -62,7 +63,7 @@ function fieldOf(name: string, condition: string): Field {
 function jsonField(bytes: Uint8Array, path: readonly string[]): string | undefined {
   let at: unknown;
   try {
-    at = JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString());
+    at = parseExactly(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString());
   } catch {
     // A topic can contain records that are not JSON.
     return undefined;
@@ -71,5 +72,5 @@ function jsonField(bytes: Uint8Array, path: readonly string[]): string | undefin
     if (typeof at !== 'object' || at === null || !Object.hasOwn(at, name)) return undefined;
     at = (at as Readonly<Record<string, unknown>>)[name];
   }
-  return typeof at === 'string' ? at : JSON.stringify(at);
+  return typeof at === 'string' ? at : stringifyExactly(at);
 }

@@ -1,5 +1,6 @@
 // Formats the output of all commands. A command passes its data and a description of the table, and `-o`
 // selects the format. JSON contains the data itself, so that columns can change without breaking scripts.
+import { stringifyExactly } from '@tidemark/client/exact-json';
 import { renderFields, renderTable, type Column, type TableOptions } from './table.ts';
 import { toYaml } from './yaml.ts';
 
@@ -18,9 +19,9 @@ export function renderList<Row extends object>(
     case 'wide':
       return renderTable(rows, columns, { wide: format === 'wide', terminalWidth });
     case 'json':
-      return `${JSON.stringify(rows, null, 2)}\n`;
+      return `${stringifyExactly(rows, undefined, 2)}\n`;
     case 'jsonl':
-      return rows.map((row) => `${JSON.stringify(row)}\n`).join('');
+      return rows.map((row) => `${stringifyExactly(row)}\n`).join('');
     case 'yaml':
       return toYaml(rows);
   }
@@ -41,9 +42,9 @@ export function renderDocument(
         .filter((section) => section !== '')
         .join('\n');
     case 'json':
-      return `${JSON.stringify(document, null, 2)}\n`;
+      return `${stringifyExactly(document, undefined, 2)}\n`;
     case 'jsonl':
-      return `${JSON.stringify(document)}\n`;
+      return `${stringifyExactly(document)}\n`;
     case 'yaml':
       return toYaml(document);
   }

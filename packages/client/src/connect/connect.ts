@@ -14,7 +14,9 @@ import { addFlow, type Flow, type FlowOptions } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
 import { requireInteger } from '../settings/argument-checks.ts';
 import type { FormatOptions } from './data-format.ts';
+import { detached } from './detached.ts';
 import { durationMs, type Duration } from '../settings/duration.ts';
+import { MiddlewareChain, type Middleware } from './middleware.ts';
 import type { QueueOptions } from './queue-arguments.ts';
 import { Queue } from './queue.ts';
 import {
@@ -36,6 +38,8 @@ export interface ConnectOptions extends Pick<
    * throws or rejects, a process warning is emitted. Default: emits a process warning for each error.
    */
   readonly onError?: ErrorListener | undefined;
+  /** Runs around each write and each call of a handler, the first outermost. See `tracing`. Default: none. */
+  readonly middleware?: readonly Middleware[] | undefined;
   /**
    * How long `add`, `send`, `cron` and the commit of a `transaction` may take, for example while a queue is
    * full. The time includes creating the queue or topic on first use. After the timeout, the call rejects and
@@ -55,6 +59,7 @@ const connectOptions = createPropertyCheck<ConnectOptions>({
   config: true,
   namespace: true,
   onError: true,
+  middleware: true,
   sendTimeout: true,
   tokenProvider: true,
   channel: true,
@@ -88,6 +93,7 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   const { user } = saslLogin(resolveClientConfig(clientConfigs, options.config));
   const {
     onError = warnOfError,
+    middleware,
     sendTimeout,
     transactionPrefix = userTransactionPrefix(user),
     ...shared
@@ -103,7 +109,12 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
     skipTopicCreation: true,
     sharedAddresses: new SharedAddresses(),
   };
-  return new Tidemark(new SharedClients(clientOptions, transactionPrefix, guarded(onError), sendTimeoutMs));
+  const chain = new MiddlewareChain(middleware);
+  return new Tidemark(
+    detached(
+      () => new SharedClients(clientOptions, transactionPrefix, guarded(onError), chain, sendTimeoutMs),
+    ),
+  );
 }
 
 /**
@@ -176,6 +187,14 @@ export class Tidemark {
   }
 
   /**
+   * Whether all workers of this client are healthy, as their `status` says. Closed workers do not count. It is
+   * false once the client's `close` was called, and makes no call to a broker.
+   */
+  isHealthy(): boolean {
+    return this.#clients.isHealthy();
+  }
+
+  /**
    * Returns a client that shares this client's connections. The gateway calls it through `borrowClient`.
    * @internal
    */
@@ -192,7 +211,7 @@ export class Tidemark {
    * Shuts the client down in this order:
    * 1. Closes the workers and waits for running handlers, which can still add jobs.
    * 2. Waits for the jobs and records that are being stored.
-   * 3. Rejects pending `Queue.request` calls and closes the connections.
+   * 3. Ends pending reads, waits and `Queue.request` calls, and closes the connections.
    *
    * Inside a handler, call it without `await`, because it waits for that handler. Calling it again is safe.
    */

@@ -18,12 +18,15 @@ export class EncodedJson {
   }
 }
 
+/** A handler often returns `Promise.all` of calls without a result, which must not make its job dead. */
+const RESULT_CHECKS = { allowsUndefinedElements: true };
+
 /**
  * Returns the value as JSON bytes. On failure, returns a phrase for the error message, such as "is not JSON".
  */
 function encode(value: unknown, maxBytes: number): Uint8Array | string {
   try {
-    const bytes = value instanceof EncodedJson ? value.bytes : encodeUtf8(checkedJson(value));
+    const bytes = value instanceof EncodedJson ? value.bytes : encodeUtf8(checkedJson(value, RESULT_CHECKS));
     if (bytes.length > maxBytes) return `has ${bytes.length} bytes as JSON, above the limit of ${maxBytes}`;
     if (value instanceof EncodedJson) JSON.parse(decodeUtf8Strict(bytes) ?? '');
     return bytes;

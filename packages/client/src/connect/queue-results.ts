@@ -9,6 +9,7 @@ import type { JobEvents, JobEventsOptions, JobWaits } from '../jobs/job-waits.ts
 import { jobRequestHeaders } from '../queue/request-headers.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { durationMs, type Duration } from '../settings/duration.ts';
+import { detached } from './detached.ts';
 import type { SharedClients } from './shared-clients.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
@@ -48,7 +49,7 @@ export class QueueResults {
     requireKnownProperties('wait', waitOptions, options);
     const { timeout, signal } = options;
     const timeoutMs = timeout === undefined ? undefined : durationMs('timeout', timeout);
-    return this.#waits.wait(this.#queue, id, { timeoutMs, signal });
+    return detached(() => this.#waits.wait(this.#queue, id, { timeoutMs, signal }));
   }
 
   async waitForEnd(id: string, signal: AbortSignal): Promise<JobEvent> {
@@ -59,7 +60,9 @@ export class QueueResults {
   events(options: JobEventsOptions): JobEvents {
     this.#clients.requireOpen();
     const isLive = options.id === undefined && options.after === undefined;
-    const events = this.#waits.events(this.#queue, options, () => this.#requireNoPlainTopic());
+    const events = detached(() =>
+      this.#waits.events(this.#queue, options, () => this.#requireNoPlainTopic()),
+    );
     if (!isLive) return events;
     const subscribing = Promise.allSettled([this.subscribing, events.ready]).then(() => {
       if (this.subscribing === subscribing) this.subscribing = undefined;
@@ -90,20 +93,23 @@ export class QueueResults {
     const leftMs = (): number => Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
     const text = `${this.#queue}: the request got no result within ${timeoutMs} ms`;
     const expiresAtMs = Math.ceil(clock.wallMs() + timeoutMs);
+    const add = () => detached(() => this.#add(write, expiresAtMs, leftMs));
     const added = await withTimeout(
       clock,
       timeoutMs,
-      () => this.#add(write, expiresAtMs, leftMs),
+      () => this.#clients.middleware.send('job', [write], add),
       () => undefined,
     ).catch((error: unknown) => {
       if (leftMs() > 0) throw error;
     });
     if (added === undefined || leftMs() === 0) throw new TidemarkError('REQUEST_TIMED_OUT', text);
     const { id, fromOffset } = added;
-    return this.#waits.waitForNew(this.#queue, id, fromOffset, leftMs()).catch((cause: unknown) => {
-      const isLate = cause instanceof TidemarkError && cause.error === 'REQUEST_TIMED_OUT';
-      throw isLate ? new TidemarkError('REQUEST_TIMED_OUT', text, { cause }) : cause;
-    });
+    return detached(() => this.#waits.waitForNew(this.#queue, id, fromOffset, leftMs())).catch(
+      (cause: unknown) => {
+        const isLate = cause instanceof TidemarkError && cause.error === 'REQUEST_TIMED_OUT';
+        throw isLate ? new TidemarkError('REQUEST_TIMED_OUT', text, { cause }) : cause;
+      },
+    );
   }
 
   /**
@@ -128,6 +134,7 @@ export class QueueResults {
       { ...write, record: { ...write.record, headers } },
       leftMs(),
     );
+    write.receipt = receipt;
     return { id: derivedJobId(receipt), fromOffset };
   }
 }

@@ -6,11 +6,13 @@ import type { FlowCalls } from '../jobs/flows.ts';
 import { jobTopic, type JobQueue } from '../jobs/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
+import type { CoordinatorContact } from '../group/coordinator-contact.ts';
 import type { RemoteMember } from '../queue/remote-member.ts';
 import type { ShareRecord, SuspendOptions } from '../queue/share-record.ts';
 import { ShareConsumer } from '../queue/share-consumer.ts';
 import { jobRequestOf, type JobRequest } from '../queue/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
+import { applicationHeaders, type ApplicationHeaders } from './application-headers.ts';
 import type { DataFormat } from './data-format.ts';
 import { droppedJobsError, namePredecessor } from './follow-up-jobs.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
@@ -44,6 +46,8 @@ type LockedJob = ShareRecord<string, Uint8Array>;
  * });
  */
 export class QueueJob<T> {
+  /** Tells a job from a `TopicEvent` in a middleware. */
+  readonly kind = 'job';
   /** The `id` that `add` has resolved with. */
   readonly id: string;
   /**
@@ -61,12 +65,13 @@ export class QueueJob<T> {
   readonly attempt: number;
   /** Whether the job is dead if this attempt fails. */
   readonly isLastAttempt: boolean;
-  /** The record of the job, with its headers, partition and offset. */
+  /** The record of the job, with its partition, its offset and all its headers. */
   readonly record: ConsumerRecord<string, Uint8Array>;
   /** @internal */
   readonly writer: JobAttempt;
   readonly #queue: WorkerQueue;
   readonly #job: LockedJob;
+  #headers: ApplicationHeaders | undefined;
 
   /** @internal */
   constructor(
@@ -94,6 +99,16 @@ export class QueueJob<T> {
   /** @internal */
   toResumable(startedAtMs: number, maxProcessingMs: number): ResumableJob {
     return toResumableJob(this.#job, startedAtMs, maxProcessingMs);
+  }
+
+  /** The name of the queue, which is also the name of its share group. */
+  get group(): string {
+    return this.#queue.groupId;
+  }
+
+  /** The headers without Tidemark's own. They can be passed on as the option `headers`. */
+  get headers(): ApplicationHeaders {
+    return (this.#headers ??= applicationHeaders(this.record.headers));
   }
 
   /** The routing key with which the job was sent, or undefined. */
@@ -171,8 +186,14 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   readonly #consumer: ShareConsumer<string>;
   readonly #queue: WorkerQueue;
   readonly #limit: TimeLimit;
+  /** Ends the current run, so that the worker takes no more jobs. */
+  #full = new AbortController();
 
-  constructor(clients: SharedClients, options: QueueWorkerOptions<T>) {
+  constructor(
+    clients: SharedClients,
+    options: QueueWorkerOptions<T>,
+    coordinatorContact?: CoordinatorContact,
+  ) {
     const { queue, concurrency, maxProcessingMs, remote } = options;
     this.#clients = clients;
     this.#options = options;
@@ -181,9 +202,15 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       namespace: clients.options.namespace,
       flows: () => clients.provisioner.admin.queues.flows,
     };
-    this.#limit = new TimeLimit(clients.clock, maxProcessingMs);
+    // A remote worker runs its handlers in another process, which has its own limit.
+    this.#limit = new TimeLimit(
+      clients.clock,
+      maxProcessingMs,
+      remote ? undefined : () => this.#full.abort(),
+    );
     this.#consumer = new ShareConsumer<string>({
       ...clients.options,
+      coordinatorContact,
       wirings: clients.workerWirings,
       groupId: queue,
       topics: [queue],
@@ -210,10 +237,20 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     });
   }
 
-  async run(): Promise<void> {
-    const { setUp, concurrency } = this.#options;
+  get handlers(): TimeLimit {
+    return this.#limit;
+  }
+
+  get readError(): unknown {
+    return this.#consumer.readError;
+  }
+
+  async run(closing: AbortSignal): Promise<void> {
+    const { setUp, concurrency, remote } = this.#options;
+    if (remote === undefined && this.#limit.isFull) await this.#limit.waitForRoom(closing);
+    this.#full = new AbortController();
     await setUp();
-    await this.#consumer.run((job) => this.#handle(job), { concurrency });
+    await this.#consumer.run((job) => this.#handle(job), { concurrency, signal: this.#full.signal });
   }
 
   async close(timeout: AbortSignal): Promise<void> {
@@ -292,7 +329,8 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     const options = jobOptionsOf(job.record.headers);
     const timeout = options?.timeoutMs === undefined ? undefined : this.#startTimeout(job, options.timeoutMs);
     const data = format.decode(job.record.valueBytes);
-    return this.#limit.apply(handler(new QueueJob(this.#queue, job, data, options, attempt)), timeout);
+    const argument = new QueueJob(this.#queue, job, data, options, attempt);
+    return this.#limit.apply(this.#clients.callHandler(handler, argument), timeout);
   }
 
   /**

@@ -16,6 +16,7 @@ import { requireJobState, type JobReference, type ListJobsOptions } from '../job
 import { toWireDeclaration, type QueueChanges } from '../jobs/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import { requireKnownProperties } from '../settings/option-checks.ts';
+import { addMany, type AddManyOptions, type NewJob } from './add-many.ts';
 import { addResult, type AddResult } from './add-result.ts';
 import {
   requireHandler,
@@ -134,6 +135,7 @@ export class Queue<T = unknown, R = unknown> {
   add(data: T, options: AddOptions = {}, third?: unknown): Promise<AddResult> {
     let write: BufferedWrite;
     return this.#clients.write(
+      'job',
       () => {
         if (third !== undefined)
           throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NAME_IS_OPTION}`);
@@ -143,6 +145,16 @@ export class Queue<T = unknown, R = unknown> {
       options.transaction,
       (receipt) => addResult(options, receipt, () => write),
     );
+  }
+
+  /**
+   * Adds several jobs, each with its `data` and the options of `add`, and resolves with their results in the
+   * same order. If one job is invalid, none is added. Without the `transaction` option, the jobs are not stored
+   * atomically: the call rejects with the first error once each job is stored or has failed. Give the jobs IDs
+   * to make a retry safe.
+   */
+  addMany(jobs: Iterable<NewJob<T>>, options: AddManyOptions = {}): Promise<AddResult[]> {
+    return addMany(this.#clients, jobs, options, (data, each) => this.toWrite(data, each));
   }
 
   /** @internal */
@@ -289,7 +301,7 @@ export class Queue<T = unknown, R = unknown> {
     requireHandler(handler, 'process(handler, options)');
     requireKnownProperties('process', processOptions, options);
     const worker = this.#workerOptions(handler, options);
-    return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker), this.name);
+    return this.#clients.startWorker((contact) => new QueueWorker(this.#clients, worker, contact), this.name);
   }
 
   /** Creates the queue unless it exists, or this client has declared it before. @internal */

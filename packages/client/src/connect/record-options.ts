@@ -12,6 +12,8 @@ import {
   JOB_TOPIC_HEADER,
   type RecordHeader,
 } from '@tidemark/record';
+import { encodeExactly } from '../exact-text.ts';
+import { serializationError } from '../producer/record-serialization.ts';
 import {
   recordHeaders,
   validateRoutingKey,
@@ -61,12 +63,20 @@ export function toProducerRecord(
   if (fault !== undefined) throw invalid(fault);
   return {
     topic,
-    key: key === undefined ? null : Buffer.from(key),
+    key: key === undefined ? null : encodeKey(topic, key),
     value,
     headers: [...withRoutingKey(ownHeaders(headers), routingKey), ...added],
     delayMs: delay === undefined ? undefined : durationMs('delay', delay),
     deliverAtMs: at?.getTime(),
   };
+}
+
+function encodeKey(topic: string, key: string): Uint8Array {
+  try {
+    return encodeExactly(key, 'the key');
+  } catch (cause) {
+    throw serializationError(topic, cause);
+  }
 }
 
 const JOB_HEADERS = new Set([

@@ -3,18 +3,22 @@
 import { BACKOFF, RetryTimer, settledUntil } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { CoordinatorContact } from '../group/coordinator-contact.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import type { JobCompletion } from '../queue/job-completion.ts';
 import { ShareWiringPool } from '../queue/share-wiring.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { durationMs, type Duration } from '../settings/duration.ts';
+import { detached } from './detached.ts';
 import { CLEANUP_TIMEOUT_MS, GracefulClose } from './graceful-close.ts';
+import type { Incoming, MiddlewareChain, Outgoing } from './middleware.ts';
 import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
+import { WorkerMonitor, type MonitoredLoop, type WorkerStatus } from './worker-status.ts';
 
 /** `record` is set if the error concerns a job or record. */
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
@@ -32,6 +36,8 @@ export interface CloseOptions {
  * closed.
  */
 export interface Worker {
+  /** The worker's state now, for a health check. Reading it makes no call to a broker. */
+  readonly status: WorkerStatus;
   /**
    * Stops taking new work and waits for the running handlers. Inside a handler, call it without `await`,
    * because it waits for that handler. Calling it again is safe.
@@ -40,11 +46,16 @@ export interface Worker {
 }
 
 /** The loop behind a `Worker`. */
-export interface WorkerLoop {
+export interface WorkerLoop extends MonitoredLoop {
   /** Processes jobs or records until the worker closes. If it rejects, it is called again after a backoff. */
   run(closing: AbortSignal): Promise<void>;
   /** Waits for running handlers until `timeout` is aborted. */
   close(timeout: AbortSignal): Promise<void>;
+}
+
+/** Something with connections of its own, such as a reader. Closing it again must be safe. */
+interface Resource {
+  close(): Promise<void>;
 }
 
 export interface BorrowOptions {
@@ -63,6 +74,7 @@ export class SharedClients {
   readonly options: ClientOptions;
   readonly clock: Clock;
   readonly onError: ErrorListener;
+  readonly middleware: MiddlewareChain;
   readonly provisioner: Provisioner;
   readonly workerWirings: ShareWiringPool;
   readonly #records: RecordWriter;
@@ -74,7 +86,11 @@ export class SharedClients {
    */
   readonly #requests: RecordWriter;
   /** Each worker with the queue that it processes, if any. */
-  readonly #workers = new Map<GracefulClose, string | undefined>();
+  readonly #workers = new Map<
+    GracefulClose,
+    { readonly worker: Worker; readonly queue: string | undefined }
+  >();
+  readonly #resources = new Set<Resource>();
   /** Calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
   readonly #closing: GracefulClose;
@@ -89,6 +105,7 @@ export class SharedClients {
     options: ClientOptions,
     transactionPrefix: string,
     onError: ErrorListener,
+    middleware: MiddlewareChain,
     sendTimeoutMs = DEFAULT_SEND_TIMEOUT_MS,
     owner?: SharedClients,
   ) {
@@ -98,6 +115,7 @@ export class SharedClients {
     this.options = options;
     this.clock = clockOf(options);
     this.onError = onError;
+    this.middleware = middleware;
     this.provisioner = owner?.provisioner ?? new Provisioner(options);
     this.workerWirings = owner?.workerWirings ?? new ShareWiringPool(options);
     const { writes } = this.provisioner;
@@ -120,6 +138,7 @@ export class SharedClients {
       this.options,
       this.#transactionPrefix,
       onError,
+      this.middleware,
       Math.min(sendTimeoutMs, this.#sendTimeoutMs),
       this,
     );
@@ -133,20 +152,34 @@ export class SharedClients {
    * `resultOf` builds the return value, and gets no receipt in a transaction.
    */
   write<T>(
+    kind: Outgoing['kind'],
     create: () => BufferedWrite,
     transaction: TransactionBuffer | undefined,
     resultOf: (receipt?: Receipt) => T,
   ): Promise<T> {
-    if (transaction instanceof TransactionBuffer) return transaction.add(create, resultOf());
-    return this.call(async () => {
+    if (transaction instanceof TransactionBuffer) return this.#buffer(kind, transaction, create, resultOf());
+    return this.#track(async () => {
       requireNoTransaction(transaction);
       const write = create();
+      const store = async (): Promise<Receipt> =>
+        (write.receipt = await detached(() => this.#records.write(write, this.sendDeadline())));
       try {
-        return resultOf(await this.#records.write(write, this.sendDeadline()));
+        return resultOf(await this.middleware.send(kind, [write], store));
       } catch (error) {
         throw this.#withHandlerAdvice(error, write.record.topic);
       }
     });
+  }
+
+  #buffer<T>(
+    kind: Outgoing['kind'],
+    transaction: TransactionBuffer,
+    create: () => BufferedWrite | BufferedWrite[],
+    result: T,
+  ): Promise<T> {
+    const { middleware } = this;
+    if (!middleware.wrapsWrites) return transaction.add(create, result);
+    return transaction.add(create, result, (writes, accept) => middleware.send(kind, writes, accept));
   }
 
   /**
@@ -158,7 +191,7 @@ export class SharedClients {
       error instanceof TidemarkError &&
       error.error === 'THROTTLING_QUOTA_EXCEEDED' &&
       error.detail.includes('maxBacklog');
-    if (!isFull || ![...this.#workers.values()].includes(queue)) return error;
+    if (!isFull || ![...this.#workers.values()].some((each) => each.queue === queue)) return error;
     const advice = `In a handler of ${queue}, use add(data, { transaction: job.transaction }), so that a full queue costs no attempt`;
     return new TidemarkError(error.error, `${error.detail}. ${advice}`, { cause: error });
   }
@@ -169,12 +202,16 @@ export class SharedClients {
   }
 
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {
-    return this.call(async (): Promise<Awaited<T>> => {
+    return this.#track(async (): Promise<Awaited<T>> => {
       const transaction = new TransactionBuffer();
       const { result, writes } = await transaction.collect(() => work(transaction));
-      if (writes.length > 0) await this.#transactions.commit(writes, undefined, this.sendDeadline());
+      if (writes.length > 0) await this.#commit(writes);
       return result;
     });
+  }
+
+  #commit(writes: readonly BufferedWrite[]): Promise<unknown> {
+    return detached(() => this.#transactions.commit(writes, undefined, this.sendDeadline()));
   }
 
   /**
@@ -194,19 +231,24 @@ export class SharedClients {
     transaction: TransactionBuffer | undefined,
     resultOf: (rootReceipt?: Receipt) => T,
   ): Promise<T> {
-    if (transaction instanceof TransactionBuffer) return transaction.add(create, resultOf());
-    return this.call(async () => {
+    if (transaction instanceof TransactionBuffer) return this.#buffer('job', transaction, create, resultOf());
+    return this.#track(async () => {
       requireNoTransaction(transaction);
       const writes = create();
-      await this.#transactions.commit(writes, undefined, this.sendDeadline());
+      await this.middleware.send('job', writes, () => this.#commit(writes));
       return resultOf(writes[0]!.receipt);
     });
   }
 
+  /** Like `#track`, for work that calls no code of the application, and so does not need its context. */
+  call<T>(work: () => Promise<T>): Promise<T> {
+    return this.#track(() => detached(work));
+  }
+
   /** Rejects if the client is closed. Otherwise, `close` waits for the call. */
-  async call<T>(work: () => Promise<T>): Promise<T> {
+  async #track<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isClosed) throw closedError();
-    const call = this.#owner?.call(work) ?? work();
+    const call = this.#owner ? this.#owner.#track(work) : work();
     this.#calls.add(call);
     try {
       return await call;
@@ -231,18 +273,54 @@ export class SharedClients {
     if (this.#isClosed) throw closedError();
   }
 
-  startWorker(create: () => WorkerLoop, queue?: string): Worker {
+  /** Creates a resource that `close` closes, unless `release` has done so before. */
+  open<T extends Resource>(create: () => T): T {
+    this.requireOpen();
+    const resource = detached(create);
+    this.#resources.add(resource);
+    return resource;
+  }
+
+  async release(resource: Resource): Promise<void> {
+    await resource.close();
+    this.#resources.delete(resource);
+  }
+
+  /** Calls a handler through the middleware, in a context of its own. */
+  callHandler<Argument extends Incoming>(
+    handler: (argument: Argument) => unknown,
+    argument: Argument,
+  ): unknown {
+    return detached(() => this.middleware.handle(argument, handler));
+  }
+
+  startWorker(create: (contact: CoordinatorContact) => WorkerLoop, queue?: string): Worker {
     if (this.#closing.hasBegun) throw closedError();
-    const loop = create();
+    const monitor = new WorkerMonitor(this.clock);
+    const loop = detached(() => create(monitor.contact));
     const stop = new AbortController();
     const closing: GracefulClose = new GracefulClose(this.clock, async (timeout) => {
+      monitor.closing('stopping');
       stop.abort();
       await loop.close(timeout);
+      monitor.closing('stopped');
       this.#workers.delete(closing);
     });
-    this.#workers.set(closing, queue);
-    this.#keepRunning(loop, stop.signal);
-    return { close: async (options = {}) => closing.within(closeTimeoutMs(options)) };
+    const worker: Worker = {
+      get status() {
+        return monitor.status(loop);
+      },
+      close: async (options = {}) => closing.within(closeTimeoutMs(options)),
+    };
+    this.#workers.set(closing, { worker, queue });
+    detached(() => this.#keepRunning(loop, monitor, stop.signal));
+    return worker;
+  }
+
+  isHealthy(): boolean {
+    return (
+      !this.#closing.hasBegun && [...this.#workers.values()].every(({ worker }) => worker.status.isHealthy)
+    );
   }
 
   async close(options: CloseOptions): Promise<void> {
@@ -250,13 +328,16 @@ export class SharedClients {
     await Promise.all([...this.#workers.keys(), this.#closing].map((each) => each.within(timeoutMs)));
   }
 
-  #keepRunning(loop: WorkerLoop, closing: AbortSignal): void {
+  #keepRunning(loop: WorkerLoop, monitor: WorkerMonitor, closing: AbortSignal): void {
     const { random = Math.random } = this.options;
     const policy = { ...BACKOFF.restart, random, resetAfterMs: BACKOFF.restart.maxMs };
     const restart = new RetryTimer(this.clock, policy, () => void run());
     const run = async (): Promise<void> => {
+      monitor.runStarted();
       await loop.run(closing).catch((error: unknown) => {
-        if (!closing.aborted) this.onError(error);
+        if (closing.aborted) return;
+        monitor.runFailed(error);
+        this.onError(error);
       });
       restart.backOff();
     };
@@ -267,6 +348,7 @@ export class SharedClients {
   async #close(timeout: AbortSignal): Promise<void> {
     await Promise.all([...this.#workers.keys()].map((worker) => worker.within(Infinity)));
     this.#isClosed = true;
+    await Promise.all([...this.#resources].map((resource) => this.release(resource)));
     await settledUntil(this.#calls, timeout);
     if (this.#owner !== undefined) return;
     await Promise.all([

@@ -1,5 +1,6 @@
 // Abandons handlers that take too long. JavaScript cannot stop a handler, so the worker only stops waiting
 // for it. Otherwise, a handler that never returns would occupy a slot of the worker forever.
+import { deferred, settledUntil, type Deferred } from '@tidemark/async';
 import { DeadlineTimer, TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { durationMs, type Duration } from '../settings/duration.ts';
 
@@ -27,21 +28,48 @@ export interface JobTimeout {
   readonly deadlineMs: number;
 }
 
-type Reject = (error: TimeLimitExceeded) => void;
+/** Abandoned handlers keep their memory and connections, so a worker with this many takes no more work. */
+const MAX_ABANDONED = 100;
+
+type Abandon = (error: TimeLimitExceeded) => void;
 
 export class TimeLimit {
   readonly #clock: Clock;
   readonly #limitMs: number;
   /** The deadlines of the running handlers, in ascending order. They share a timer. */
-  readonly #running = new Map<Reject, number>();
+  readonly #running = new Map<Abandon, number>();
   readonly #timer: DeadlineTimer;
   readonly #ownTimers = new Set<Timer>();
+  #abandoned = 0;
+  #room: Deferred | undefined;
   #isClosed = false;
+  readonly #onFull: () => void;
 
-  constructor(clock: Clock, limitMs: number) {
+  /** @param onFull Called when the number of abandoned handlers reaches its limit. */
+  constructor(clock: Clock, limitMs: number, onFull = (): void => undefined) {
+    this.#onFull = onFull;
     this.#clock = clock;
     this.#limitMs = limitMs;
     this.#timer = new DeadlineTimer(clock, () => this.#expire());
+  }
+
+  /** The number of asynchronous handlers that are within their time limit. */
+  get running(): number {
+    return this.#running.size + this.#ownTimers.size;
+  }
+
+  /** The number of handlers that have exceeded their time limit and not ended since. */
+  get abandoned(): number {
+    return this.#abandoned;
+  }
+
+  get isFull(): boolean {
+    return this.#abandoned >= MAX_ABANDONED;
+  }
+
+  /** Resolves when the worker is below its limit of abandoned handlers, or `closing` is aborted. */
+  async waitForRoom(closing: AbortSignal): Promise<void> {
+    if (this.isFull) await settledUntil([(this.#room ??= deferred()).promise], closing);
   }
 
   /**
@@ -53,10 +81,14 @@ export class TimeLimit {
     if (timeout !== undefined) return this.#applyOwn(Promise.resolve(result), timeout);
     return new Promise((resolve, reject) => {
       const deadlineMs = this.#clock.monotonicMs() + this.#limitMs;
-      this.#running.set(reject, deadlineMs);
-      if (!this.#isClosed) this.#timer.setAt(deadlineMs);
       const handled = Promise.resolve(result);
-      const end = (): void => void this.#running.delete(reject);
+      const abandon: Abandon = (error) => {
+        this.#count(handled);
+        reject(error);
+      };
+      this.#running.set(abandon, deadlineMs);
+      if (!this.#isClosed) this.#timer.setAt(deadlineMs);
+      const end = (): void => void this.#running.delete(abandon);
       handled.then(end, end);
       handled.then(resolve, reject);
     });
@@ -79,6 +111,7 @@ export class TimeLimit {
         Math.ceil(Math.max(0, deadlineMs - this.#clock.monotonicMs())),
         () => {
           end();
+          this.#count(handled);
           reject(
             new TimeLimitExceeded(
               'REQUEST_TIMED_OUT',
@@ -93,16 +126,28 @@ export class TimeLimit {
     });
   }
 
+  /** Counts a handler as abandoned until it ends. */
+  #count(handled: Promise<unknown>): void {
+    const end = (): void => {
+      this.#abandoned -= 1;
+      if (this.isFull) return;
+      this.#room?.resolve();
+      this.#room = undefined;
+    };
+    handled.then(end, end);
+    if (++this.#abandoned === MAX_ABANDONED) this.#onFull();
+  }
+
   #expire(): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const [reject, deadlineMs] of this.#running) {
+    for (const [abandon, deadlineMs] of this.#running) {
       if (deadlineMs > nowMs) {
         this.#timer.setAt(deadlineMs);
         return;
       }
-      this.#running.delete(reject);
+      this.#running.delete(abandon);
       const text = `the handler took longer than ${this.#limitMs} ms (maxProcessingTime)`;
-      reject(new TimeLimitExceeded('REQUEST_TIMED_OUT', text));
+      abandon(new TimeLimitExceeded('REQUEST_TIMED_OUT', text));
     }
   }
 }

@@ -1,5 +1,6 @@
 // The argument of the handler in `Topic.process`.
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { RecordFields } from './topic-record.ts';
 import { TransactionBuffer } from './transaction-buffer.ts';
 
 /**
@@ -9,13 +10,14 @@ import { TransactionBuffer } from './transaction-buffer.ts';
  * const invoices = tidemark.queue('invoices');
  * tidemark.topic('orders').process('billing', ({ data, transaction }) => invoices.add(data, { transaction }));
  */
-export class TopicEvent<T> {
+export class TopicEvent<T> extends RecordFields {
+  /** Tells an event from a `QueueJob` in a middleware. */
+  readonly kind = 'record';
   readonly data: T;
-  readonly key: string | undefined;
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** The record, with its headers, partition and offset. */
-  readonly record: ConsumerRecord<string, Uint8Array>;
+  /** The consumer group that processes the record. */
+  readonly group: string;
   /**
    * A transaction to pass to `Queue.add` and `Topic.send`, which commits their writes together with this
    * record's offset. Writes without it are stored at once, even if the attempt then fails.
@@ -25,16 +27,11 @@ export class TopicEvent<T> {
   #controller: AbortController | undefined;
 
   /** @internal */
-  constructor(record: ConsumerRecord<string, Uint8Array>, data: T, attempt: number) {
+  constructor(record: ConsumerRecord<string, Uint8Array>, data: T, attempt: number, group: string) {
+    super(record);
     this.data = data;
-    this.key = record.key ?? undefined;
     this.attempt = attempt;
-    this.record = record;
-  }
-
-  /** The routing key with which the record was sent, or undefined. */
-  get routingKey(): string | undefined {
-    return this.record.routingKey;
+    this.group = group;
   }
 
   /**

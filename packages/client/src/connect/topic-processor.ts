@@ -9,6 +9,7 @@ import { retryDelayMs, type RetryPolicy } from '@tidemark/config';
 import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
+import type { CoordinatorContact } from '../group/coordinator-contact.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
 import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
@@ -110,11 +111,16 @@ export class TopicProcessor<T> implements WorkerLoop {
   #filteredDueMs = 0;
   #lastPollError: unknown;
 
-  constructor(clients: SharedClients, options: TopicProcessorOptions<T>) {
+  constructor(
+    clients: SharedClients,
+    options: TopicProcessorOptions<T>,
+    coordinatorContact: CoordinatorContact,
+  ) {
     this.#clients = clients;
     this.#options = options;
     this.#consumer = new Consumer<string>({
       ...clients.options,
+      coordinatorContact,
       groupId: options.group,
       config: {
         ...clients.options.config,
@@ -135,9 +141,24 @@ export class TopicProcessor<T> implements WorkerLoop {
     this.#setUpDeadLetters = clients.provisioner.declareDeadLetterTopic(options.deadLetterTopic);
   }
 
+  get handlers(): TimeLimit {
+    return this.#limit;
+  }
+
+  get readError(): unknown {
+    return this.#consumer.metrics.partitionsInError > 0 ? this.#lastPollError : undefined;
+  }
+
   async run(closing: AbortSignal): Promise<void> {
     await Promise.all([this.#options.setUp(), this.#setUpDeadLetters()]);
     while (!closing.aborted) {
+      if (this.#limit.isFull) {
+        // Leave the group, so that other members get the partitions.
+        this.#isSubscribed = false;
+        await this.#consumer.unsubscribe();
+        await this.#limit.waitForRoom(closing);
+        continue;
+      }
       const records = await this.#poll(closing);
       this.#round = this.#process(records, closing);
       await this.#round;
@@ -312,10 +333,12 @@ export class TopicProcessor<T> implements WorkerLoop {
     if (failure === undefined || !this.#isFinal(failure)) {
       const attempt = (failure?.attempt ?? 0) + 1;
       try {
-        const event = new TopicEvent(record, format.decode(record.valueBytes), attempt);
+        const event = new TopicEvent(record, format.decode(record.valueBytes), attempt, group);
         const { transaction } = event;
         this.#running = event;
-        const { writes } = await transaction.collect(() => this.#limit.apply(handler(event)));
+        const { writes } = await transaction.collect(() =>
+          this.#limit.apply(this.#clients.callHandler(handler, event)),
+        );
         for (const write of writes) round.writes.push(write);
         round.sizeBytes += transaction.sizeBytes;
         round.records.push(record);

@@ -8,13 +8,17 @@ import {
   requireName,
   requireInteger,
 } from '../settings/argument-checks.ts';
-import { DataFormat, type FormatOptions } from './data-format.ts';
+import { DataFormat, TOMBSTONE, type FormatOptions } from './data-format.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from '../jobs/retries.ts';
+import { sendReceipt, type SendReceipt } from './send-receipt.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { TopicEvent } from './topic-event.ts';
 import { TopicProcessor } from './topic-processor.ts';
+import { readTopic, type ReadTopicOptions } from './topic-reader.ts';
+import type { TopicRecord } from './topic-record.ts';
+import type { BufferedWrite } from './transaction-buffer.ts';
 
 export interface TopicOptions<T> extends FormatOptions<T> {
   /**
@@ -92,23 +96,38 @@ export class Topic<T = unknown> {
   }
 
   /**
-   * Appends a record, and resolves when it is stored as `acks` demands. In a transaction, it resolves at
-   * once, and the record is stored with the commit. Rejects with INVALID_RECORD if `data` cannot be
-   * serialized, and with the errors of `Producer.send`.
+   * Appends a record, and resolves with its position when it is stored as `acks` demands. In a transaction, it
+   * resolves at once, and the record is stored with the commit. `TOMBSTONE` and undefined store a record
+   * without a value. Rejects with INVALID_RECORD if `data` cannot be serialized, and with the errors of
+   * `Producer.send`.
    */
-  send(data: T, options: SendOptions = {}): Promise<void> {
+  send(data: T | typeof TOMBSTONE, options: SendOptions = {}): Promise<SendReceipt> {
+    let write: BufferedWrite;
     return this.#clients.write(
+      'record',
       () => {
         requireKnownProperties('send', sendOptions, options);
-        return {
-          record: toProducerRecord(this.name, this.#format.encode(data), options),
-          setUp: this.#setUp,
-          acks: this.#acks,
-        };
+        const value = data === TOMBSTONE ? null : this.#format.encode(data);
+        const record = toProducerRecord(this.name, value, options);
+        return (write = { record, setUp: this.#setUp, acks: this.#acks });
       },
       options.transaction,
-      () => undefined,
+      (receipt) => sendReceipt(receipt, () => write),
     );
+  }
+
+  /**
+   * Iterates over the committed records without a group, in the order of each partition. Each record comes
+   * once, also across failures of brokers. The read begins when the first record is requested, and does not
+   * create the topic.
+   *
+   * The iteration fails with:
+   * - UNKNOWN_TOPIC_OR_PARTITION if the topic or a partition does not exist.
+   * - OFFSET_OUT_OF_RANGE if `start` has an offset beyond the end of its partition.
+   * - INVALID_REQUEST for an invalid option, and when the client is closed.
+   */
+  read(options: ReadTopicOptions = {}): AsyncGenerator<TopicRecord<T>, void, undefined> {
+    return readTopic(this.#clients, this.name, this.#format, options);
   }
 
   /**
@@ -116,7 +135,8 @@ export class Topic<T = unknown> {
    * handler writes with the event's `transaction` is committed together with the group's position, so it is
    * written exactly once. The handler itself can be called again for a record.
    *
-   * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or
+   * If it throws, its writes are dropped, and the partition waits for the backoff, or as `RetryAfter` or
+   * `Postpone` says. After the last attempt or
    * an `UnrecoverableError`, the record becomes a dead letter, and the partition continues. An attempt that
    * crashes the process counts, too.
    *
@@ -144,6 +164,6 @@ export class Topic<T = unknown> {
       maxProcessingMs: timeLimitMs(options),
       setUp: () => this.#clients.provisioner.ensureSourceTopic(this.name, this.#setUp),
     };
-    return this.#clients.startWorker(() => new TopicProcessor(this.#clients, processor));
+    return this.#clients.startWorker((contact) => new TopicProcessor(this.#clients, processor, contact));
   }
 }

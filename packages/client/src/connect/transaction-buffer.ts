@@ -43,9 +43,12 @@ export interface BufferedWrite {
   readonly acks?: 0 | 1 | 'all';
   /** Set if the record is a job of a flow. `flow.storeJobs` then sends the record. */
   readonly flow?: BufferedFlow;
-  /** Set when the transaction of the record is committed. */
+  /** Set when the record is stored, which in a transaction is at the commit. */
   receipt?: Receipt | undefined;
 }
+
+/** Passes writes through the middleware, which calls `accept` unless it rejects one of them. */
+type AroundWrites = (writes: readonly BufferedWrite[], accept: () => Promise<unknown>) => Promise<unknown>;
 
 /** The size limit of a buffered transaction. It equals the default of a producer's `buffer.memory`. */
 export const MAX_TRANSACTION_BYTES = 32 * 1024 * 1024;
@@ -75,6 +78,8 @@ export class TransactionBuffer {
   readonly #writes: BufferedWrite[] = [];
   #sizeBytes = 0;
   #hasEnded = false;
+  /** The number of calls whose writes a middleware has not passed on yet. */
+  #inMiddleware = 0;
   #failure: { readonly error: unknown } | undefined;
 
   /** @internal */
@@ -89,24 +94,29 @@ export class TransactionBuffer {
 
   /**
    * Buffers the writes that `create` returns. If `create` throws, the whole transaction fails, so the error
-   * is not lost if the application does not await the call. @internal
+   * is not lost if the application does not await the call. The same holds for an error of the middleware.
+   * @internal
    */
-  add<T>(create: () => BufferedWrite | BufferedWrite[], result: T): Promise<T> {
+  add<T>(create: () => BufferedWrite | BufferedWrite[], result: T, middleware?: AroundWrites): Promise<T> {
     if (this.#hasEnded) {
       const text = 'the transaction has ended; add its records before its function returns';
       return Promise.reject(new TidemarkError('INVALID_TXN_STATE', text));
     }
-    const added = new Promise<T>((resolve) => {
+    const buffer = async (): Promise<T> => {
       try {
         const created = create();
-        if (Array.isArray(created)) for (const write of created) this.#push(write);
-        else this.#push(created);
-        resolve(result);
+        const writes = Array.isArray(created) ? created : [created];
+        for (const write of writes) this.#push(write);
+        if (middleware === undefined) return result;
+        this.#inMiddleware += 1;
+        await middleware(writes, () => Promise.resolve((this.#inMiddleware -= 1)));
+        return result;
       } catch (error) {
         this.#failure ??= { error };
         throw error;
       }
-    });
+    };
+    const added = buffer();
     added.catch(() => undefined);
     return added;
   }
@@ -134,7 +144,9 @@ export class TransactionBuffer {
   /** Returns the buffered writes, or throws the first error that occurred while adding one. @internal */
   writes(): readonly BufferedWrite[] {
     if (this.#failure !== undefined) throw this.#failure.error;
-    return this.#writes;
+    if (this.#inMiddleware === 0) return this.#writes;
+    const text = 'the transaction has ended before a middleware passed on one of its writes; await each call';
+    throw new TidemarkError('INVALID_TXN_STATE', text);
   }
 
   #push(write: BufferedWrite): void {

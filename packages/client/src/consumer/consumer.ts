@@ -183,6 +183,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       wiring: this.#wiring,
       fetcher: this.#fetcher,
       reader: this.#reader,
+      contact: options.coordinatorContact,
       onEvent: options.onGroupEvent ?? ((): void => undefined),
       onError: this.#onError,
       onUpdate: () => this.#reads.wake('records'),

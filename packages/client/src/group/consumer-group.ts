@@ -19,6 +19,7 @@ import { ClassicMembership, type GroupMembership } from './classic-membership.ts
 import { CommittedOffsets, type CommittedOffset } from './committed-offsets.ts';
 import { ConsumerMembership } from './consumer-membership.ts';
 import { CoordinatorCalls, transportOf, type GroupTransport } from './coordinator-calls.ts';
+import type { CoordinatorContact } from './coordinator-contact.ts';
 import type { GroupEvent, GroupEventListener } from './group-events.ts';
 import { GroupPartitions } from './group-partitions.ts';
 import { GroupPositions } from './group-positions.ts';
@@ -44,6 +45,7 @@ export interface ConsumerGroupOptions {
   readonly fetcher: Fetcher;
   readonly reader: PartitionReader;
   readonly transport?: GroupTransport | undefined;
+  readonly contact?: CoordinatorContact | undefined;
   readonly onEvent: GroupEventListener;
   /** Receives errors that no call can throw. */
   readonly onError: (error: unknown) => void;
@@ -98,6 +100,7 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
       random,
       requestTimeoutMs,
       retryBackoff,
+      contact: options.contact,
       onProblem: (error) => this.#emit({ type: 'retrying', error }),
       onFound: (coordinator) => this.#emit({ type: 'coordinator-found', ...coordinator }),
     });

@@ -7,6 +7,7 @@ import { errorFromDetail, groupService, type CallDefinition, type CallOptions } 
 import type { CoordinatorOutput, ErrorDetailOutput } from '@tidemark/messages';
 import { askAnyBroker, type BrokerChoice } from '../metadata/ask-any-broker.ts';
 import type { Wiring } from '../settings/client-settings.ts';
+import type { CoordinatorContact } from './coordinator-contact.ts';
 
 /** Sends requests to an address. */
 export interface GroupTransport extends BrokerChoice {
@@ -61,6 +62,7 @@ export interface CoordinatorCallsOptions {
   /** Called for each error that is retried. */
   readonly onProblem?: (error: TidemarkError) => void;
   readonly onFound?: (coordinator: Coordinator) => void;
+  readonly contact?: CoordinatorContact | undefined;
 }
 
 export interface Coordinator {
@@ -132,7 +134,7 @@ export class CoordinatorCalls {
     ) => Promise<Response>,
     options: CoordinatorCallOptions,
   ): Promise<Response> {
-    return this.#persist(options, async (timeoutMs) => {
+    const sendOnce = async (timeoutMs: number): Promise<Response> => {
       const coordinator = this.#coordinator ?? (await this.#find(options.signal, timeoutMs));
       this.#coordinator = coordinator;
       const attempt = { timeoutMs: options.timeoutMs ?? timeoutMs, signal: options.signal };
@@ -145,6 +147,11 @@ export class CoordinatorCalls {
         if (error instanceof TidemarkError && ELSEWHERE.has(error.error)) this.#leave(coordinator);
         throw error;
       }
+    };
+    return this.#persist(options, (timeoutMs) => {
+      const response = sendOnce(timeoutMs);
+      this.#options.contact?.watch(response, options.signal);
+      return response;
     });
   }
 

@@ -1,6 +1,7 @@
 // The public types of job events, and their conversion from the wire format.
 import { decodeUtf8 } from '@tidemark/core';
 import type { JobEventOutput, JobEventType as WireType } from '@tidemark/messages';
+import { parseExactly } from '../exact-json.ts';
 
 interface EventOfJob {
   /** The ID of the job. */
@@ -110,7 +111,7 @@ export function decodeJson(bytes: Uint8Array): unknown {
   if (bytes.length === 0) return undefined;
   const text = decodeUtf8(bytes);
   try {
-    return JSON.parse(text);
+    return parseExactly(text);
   } catch {
     return text;
   }

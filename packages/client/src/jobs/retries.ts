@@ -39,8 +39,8 @@ export class UnrecoverableError extends Error {
 }
 
 /**
- * The handler of a queue throws it to fail the attempt and choose the delay until the next one, up to 7 days.
- * After the last attempt, the job is dead.
+ * A handler throws it to fail the attempt and choose the delay until the next one, up to 7 days. After the
+ * last attempt, the job or record becomes a dead letter. From a deserializer, it works like `Postpone`.
  *
  * @example
  * tidemark.queue<{ url: string }>('webhooks').process(async ({ data }) => {
@@ -61,8 +61,8 @@ export class RetryAfter extends Error {
 }
 
 /**
- * The handler of a queue throws it to run the job again after a delay of up to 7 days. That is no failure,
- * and uses no attempt.
+ * A handler or deserializer throws it to get the job or record again after a delay of up to 7 days. That is
+ * no failure, and uses no attempt. A record's partition waits meanwhile.
  *
  * @example
  * tidemark.queue<{ url: string }>('exports').process(async ({ data }) => {
@@ -71,12 +71,12 @@ export class RetryAfter extends Error {
  */
 export class Postpone extends Error {
   override readonly name = 'Postpone';
-  /** The delay until the job runs again. */
+  /** The delay until the job or record is handled again. */
   readonly delayMs: number;
 
   /** @param delay From 0 to 7 days. Any other value throws INVALID_REQUEST. */
-  constructor(delay: Duration) {
-    super(`postponed by ${durationText(delay)}`);
+  constructor(delay: Duration, options?: ErrorOptions) {
+    super(`postponed by ${durationText(delay)}`, options);
     this.delayMs = jobDurationMs('the delay of Postpone', delay);
   }
 }

@@ -8,6 +8,7 @@ import {
   MAX_ROUTING_KEY_BYTES,
   ROUTING_KEY_HEADER,
 } from '@tidemark/record';
+import { encodeExactly } from '../exact-text.ts';
 import { createPropertyCheck } from '../settings/option-checks.ts';
 
 type HeaderValue = Uint8Array | string | null;
@@ -71,7 +72,7 @@ export const unknownRecordProperty = createPropertyCheck<ProducerRecord<never, n
 export const NO_HEADERS: readonly RecordHeader[] = [];
 
 function recordHeader(key: string, value: HeaderValue): RecordHeader {
-  if (typeof value === 'string') return { key, value: Buffer.from(value, 'utf8') };
+  if (typeof value === 'string') return { key, value: encodeExactly(value, `the header ${key}`) };
   // JavaScript callers may pass anything.
   if (value === null || ArrayBuffer.isView(value)) return { key, value };
   throw new TypeError(`the header ${key} is of type ${typeof value}, not text or bytes; pass a string`);
@@ -81,6 +82,8 @@ function recordHeader(key: string, value: HeaderValue): RecordHeader {
 export function recordHeaders(headers: HeadersInput | undefined): readonly RecordHeader[] {
   if (headers === undefined) return NO_HEADERS;
   if (isList(headers)) return headers.map(({ key, value }) => recordHeader(key, value));
+  if (Symbol.iterator in headers)
+    throw new TypeError('headers is neither a list nor a plain object; use Object.fromEntries(headers)');
   return Object.entries(headers).map(([key, value]) => recordHeader(key, value));
 }
 

@@ -290,6 +290,13 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     await run.finally(() => this.#runs.delete(run));
   }
 
+  /** A permanent error that currently keeps the consumer from reading a topic or partition. @internal */
+  get readError(): TidemarkError | undefined {
+    const { metadata } = this.#wiring;
+    const ofTopic = this.#options.topics.map((topic) => metadata.topicError(topic)).find(Boolean);
+    return ofTopic ?? this.#assigned.map((each) => this.#fetcher.errorOf(each)).find(Boolean);
+  }
+
   /** Tells the consumer that its remote worker may be able to take more jobs. @internal */
   demandChanged(): void {
     this.#wake();
@@ -393,7 +400,13 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       fixedMemberId: this.#options.remote?.memberId,
       replacedMemberId: this.#options.remote?.resume?.formerMemberId,
       heartbeats,
-      calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
+      calls: new CoordinatorCalls({
+        ...settings,
+        clock,
+        random,
+        transport: transportOf(this.#wiring),
+        contact: this.#options.coordinatorContact,
+      }),
       onTopic: this.#options.onTopic,
       onBoundTopics:
         this.#options.followsBindings === true ? (bound) => this.#followBoundTopics(bound) : undefined,

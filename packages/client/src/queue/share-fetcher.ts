@@ -101,7 +101,7 @@ export class ShareFetcher<K, V> {
   readonly #polls = new Map<number, LongPoll>();
   /** Partitions with an error, and when to fetch them again. */
   readonly #pausedUntilMs = new Map<string, number>();
-  readonly #reportedErrors = new Map<string, string>();
+  readonly #reportedErrors = new Map<string, TidemarkError>();
   #isClosed = false;
   readonly #stopListening: () => void;
   /** Fires when prefetched records must be released, or when a partition's backoff after an error ends. */
@@ -432,6 +432,11 @@ export class ShareFetcher<K, V> {
     }
   }
 
+  /** The permanent error of the partition, until a fetch succeeds again. */
+  errorOf({ topic, partition }: TopicPartition): TidemarkError | undefined {
+    return this.#reportedErrors.get(partitionName(topic, partition));
+  }
+
   #received(
     brokerId: number,
     result: ShareFetchResultOutput,
@@ -561,9 +566,10 @@ export class ShareFetcher<K, V> {
     const untilMs = clock.monotonicMs() + (passes ? firstMs : maxMs);
     this.#pausedUntilMs.set(name, untilMs);
     this.#timer.setAt(untilMs);
-    if (passes || this.#reportedErrors.get(name) === error.error) return;
-    this.#reportedErrors.set(name, error.error);
-    onError(new TidemarkError(error.error, `${name}: ${error.detail}`, { cause: error }));
+    if (passes || this.#reportedErrors.get(name)?.error === error.error) return;
+    const reported = new TidemarkError(error.error, `${name}: ${error.detail}`, { cause: error });
+    this.#reportedErrors.set(name, reported);
+    onError(reported);
   }
 }
 

@@ -40,6 +40,7 @@ const properties = {
   checksPartitions: true,
   freesBuffers: true,
   sharedAddresses: true,
+  coordinatorContact: true,
   isolatesTopics: true,
   maxThrottledAttempts: true,
   transactionSessionMs: true,

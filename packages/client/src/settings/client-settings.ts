@@ -6,6 +6,7 @@ import { channelIdentity } from '../connection/channel-identity.ts';
 import { Connections } from '../connection/connections.ts';
 import { grpcTransport, type Transport } from '../connection/transport.ts';
 import type { ClientConfigOptions } from '../generated/client-config.ts';
+import type { CoordinatorContact } from '../group/coordinator-contact.ts';
 import type { SharedAddresses } from '../metadata/broker-addresses.ts';
 import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { requireClientProperties } from './client-properties.ts';
@@ -44,6 +45,8 @@ export interface ClientOptions extends MisplacedSettings {
   readonly freesBuffers?: boolean | undefined;
   /** Broker addresses and their health, shared by all clients that one `connect()` creates. @internal */
   readonly sharedAddresses?: SharedAddresses | undefined;
+  /** Watches the calls of a consumer to its group's coordinator. @internal */
+  readonly coordinatorContact?: CoordinatorContact | undefined;
   /**
    * Prevents a producer from creating missing topics, even if the brokers have `auto.create.topics.enable`.
    * Other kinds of clients never create topics implicitly. Default: false.

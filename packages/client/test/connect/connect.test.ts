@@ -127,7 +127,7 @@ describe('a queue', () => {
       expect(await failureOf(thrown)).to.contain('no stock');
       const invalid = tidemark.transaction((transaction) => {
         void queue.add('next to an invalid job', { transaction });
-        void queue.add(1n, { transaction });
+        void queue.add(NaN, { transaction });
       });
       expect(await failureOf(invalid)).to.contain('cannot be serialized');
       const producer = new Producer({ ...fixture.main.options, config: { 'transactional.id': 'other' } });

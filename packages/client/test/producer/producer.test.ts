@@ -291,8 +291,8 @@ describe('Producer', () => {
     });
     await producer.send({ topic: 'orders', key: 1, value: { a: [true] } });
     expect(values()).to.deep.equal(['{"a":[true]}']);
-    const error = await rejection(producer.send({ topic: 'orders', value: 1n }));
-    expect(error.message).to.match(/INVALID_RECORD.*"orders" cannot be serialized.*BigInt/);
+    const error = await rejection(producer.send({ topic: 'orders', value: NaN }));
+    expect(error.message).to.match(/INVALID_RECORD.*"orders" cannot be serialized.*NaN/);
   });
 
   it('fails a record whose schedule is not a number, and sends the others', async () => {

@@ -1,6 +1,7 @@
 // Implements `tidemark queue wait` and `events`, and what `find` and `jobs` show of finished jobs.
 import { HandlerError, TidemarkError, type CompletedJob, type JobEvent } from '@tidemark/client';
 import type { JobDetails } from '@tidemark/client/admin';
+import { stringifyExactly } from '@tidemark/client/exact-json';
 import { requireQueue } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -8,7 +9,7 @@ import { CommandFailure, exitCodes } from '../../exit.ts';
 import { renderDocument, renderList, type Column } from '../../output/report.ts';
 
 /** Escapes control characters, because workers choose these texts. */
-const json = (value: unknown): string => (value === undefined ? '-' : JSON.stringify(value));
+const json = (value: unknown): string => (value === undefined ? '-' : stringifyExactly(value));
 const timeOf = (date: Date | undefined): string | null => date?.toISOString() ?? null;
 
 export const detailsRow = (job: JobDetails) => ({

@@ -1,5 +1,6 @@
 // One job of a queue by its ID, and what the event log says about the jobs that have ended.
 
+import { stringifyExactly } from '@tidemark/client/exact-json';
 import { encodeUtf8 } from '@tidemark/core';
 import { keyBlockOf, requireQueue, searchJob } from '@tidemark/operations';
 import * as z from 'zod';
@@ -105,7 +106,7 @@ const completedJob = z.object({
 });
 
 const jsonPayload = (value: unknown, maxBytes: number): Payload =>
-  value === undefined ? null : cutPayload(encodeUtf8(JSON.stringify(value)), maxBytes);
+  value === undefined ? null : cutPayload(encodeUtf8(stringifyExactly(value)), maxBytes);
 
 const unchanged = (message: string): HttpError => new HttpError(409, 'INVALID_RECORD_STATE', message);
 
