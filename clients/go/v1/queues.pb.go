@@ -294,7 +294,7 @@ type AddJobsRequest struct {
 	Jobs []*NewJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// Set this when you repeat a call whose outcome is unknown: the time since the first such call began. The
 	// broker then adds only the jobs for which it would still recognize that call. The others get the error
-	// REQUEST_TIMED_OUT, and may or may not have been stored.
+	// REQUEST_TIMED_OUT with `retriable` false. An earlier call may or may not have stored them.
 	RetryAgeMs    int64 `protobuf:"varint,3,opt,name=retry_age_ms,json=retryAgeMs,proto3" json:"retry_age_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -393,9 +393,11 @@ type NewJob struct {
 	// revisions and have ended, or end with the result that contains this job. Otherwise it is a duplicate, so
 	// repeating the call is safe.
 	Revision int32 `protobuf:"varint,15,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Makes it safe to send a job without an `id` again, for 2 minutes (the topic's record.id.window.ms). Use a
-	// random value of up to 256 bytes for each job. The job is stored once, and each attempt gets the same
-	// result. It takes none of the queue's memory for IDs. Only AddJobs accepts this field.
+	// Makes it safe to send the job again, for 2 minutes (the topic's record.id.window.ms). Use a random value
+	// of up to 256 bytes for each job. The job is stored once, and each attempt gets the same `id` and
+	// `duplicate`. In a flow, only the root can have this field. It is then the root's default ID, and protects
+	// the flow for the queue's deduplication window. Brokers of version 0.1.0 accept the field only in AddJobs,
+	// for a job without an `id`.
 	RetryId       string `protobuf:"bytes,16,opt,name=retry_id,json=retryId,proto3" json:"retry_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -848,7 +850,9 @@ type AddFlowResponse struct {
 	// The ID of the root.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Nothing was added, because the ID of the root is taken.
-	Duplicate     bool `protobuf:"varint,2,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
+	Duplicate bool `protobuf:"varint,2,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
+	// The call was refused because of `retry_age_ms`. All other errors are a status.
+	Error         *ItemError `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -895,6 +899,13 @@ func (x *AddFlowResponse) GetDuplicate() bool {
 		return x.Duplicate
 	}
 	return false
+}
+
+func (x *AddFlowResponse) GetError() *ItemError {
+	if x != nil {
+		return x.Error
+	}
+	return nil
 }
 
 // The request of GetChildren.
@@ -4884,10 +4895,11 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x03job\x18\x02 \x01(\v2\x13.tidemark.v1.NewJobR\x03job\x12\x16\n" +
 	"\x06parent\x18\x03 \x01(\x05R\x06parent\x12\x1a\n" +
 	"\boptional\x18\x04 \x01(\bR\boptional\x123\n" +
-	"\x16fail_parent_on_failure\x18\x05 \x01(\bR\x13failParentOnFailure\"?\n" +
+	"\x16fail_parent_on_failure\x18\x05 \x01(\bR\x13failParentOnFailure\"m\n" +
 	"\x0fAddFlowResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
-	"\tduplicate\x18\x02 \x01(\bR\tduplicate\"Y\n" +
+	"\tduplicate\x18\x02 \x01(\bR\tduplicate\x12,\n" +
+	"\x05error\x18\x03 \x01(\v2\x16.tidemark.v1.ItemErrorR\x05error\"Y\n" +
 	"\x12GetChildrenRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1d\n" +
@@ -5308,91 +5320,92 @@ var file_tidemark_v1_queues_proto_depIdxs = []int32{
 	65, // 3: tidemark.v1.AddJobResult.error:type_name -> tidemark.v1.ItemError
 	9,  // 4: tidemark.v1.AddFlowRequest.jobs:type_name -> tidemark.v1.FlowJob
 	5,  // 5: tidemark.v1.FlowJob.job:type_name -> tidemark.v1.NewJob
-	13, // 6: tidemark.v1.GetChildrenResponse.children:type_name -> tidemark.v1.ChildInfo
-	0,  // 7: tidemark.v1.ChildInfo.state:type_name -> tidemark.v1.ChildState
-	15, // 8: tidemark.v1.ProcessJobsRequest.start:type_name -> tidemark.v1.WorkerStart
-	17, // 9: tidemark.v1.ProcessJobsRequest.update:type_name -> tidemark.v1.WorkerUpdate
-	66, // 10: tidemark.v1.ProcessJobsRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
-	67, // 11: tidemark.v1.WorkerStart.liveness:type_name -> tidemark.v1.Liveness
-	16, // 12: tidemark.v1.WorkerStart.resume:type_name -> tidemark.v1.WorkerResume
-	18, // 13: tidemark.v1.WorkerUpdate.reports:type_name -> tidemark.v1.JobReport
-	19, // 14: tidemark.v1.WorkerUpdate.results:type_name -> tidemark.v1.JobResult
-	20, // 15: tidemark.v1.JobResult.completed:type_name -> tidemark.v1.CompleteJob
-	21, // 16: tidemark.v1.JobResult.failed:type_name -> tidemark.v1.FailJob
-	22, // 17: tidemark.v1.JobResult.released:type_name -> tidemark.v1.ReleaseJob
-	23, // 18: tidemark.v1.CompleteJob.jobs:type_name -> tidemark.v1.FollowUpJob
-	24, // 19: tidemark.v1.CompleteJob.records:type_name -> tidemark.v1.FollowUpRecord
-	5,  // 20: tidemark.v1.FollowUpJob.job:type_name -> tidemark.v1.NewJob
-	64, // 21: tidemark.v1.FollowUpRecord.headers:type_name -> tidemark.v1.Header
-	26, // 22: tidemark.v1.ProcessJobsResponse.started:type_name -> tidemark.v1.WorkerStarted
-	29, // 23: tidemark.v1.ProcessJobsResponse.job:type_name -> tidemark.v1.DeliveredJob
-	27, // 24: tidemark.v1.ProcessJobsResponse.confirmed:type_name -> tidemark.v1.ConfirmedResults
-	30, // 25: tidemark.v1.ProcessJobsResponse.lost:type_name -> tidemark.v1.LostJob
-	65, // 26: tidemark.v1.ProcessJobsResponse.warning:type_name -> tidemark.v1.ItemError
-	66, // 27: tidemark.v1.ProcessJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
-	28, // 28: tidemark.v1.ConfirmedResults.results:type_name -> tidemark.v1.ConfirmedResult
-	65, // 29: tidemark.v1.ConfirmedResult.error:type_name -> tidemark.v1.ItemError
-	64, // 30: tidemark.v1.DeliveredJob.headers:type_name -> tidemark.v1.Header
-	35, // 31: tidemark.v1.FindJobResponse.job:type_name -> tidemark.v1.JobInfo
-	1,  // 32: tidemark.v1.JobInfo.state:type_name -> tidemark.v1.QueueJobState
-	64, // 33: tidemark.v1.JobInfo.headers:type_name -> tidemark.v1.Header
-	39, // 34: tidemark.v1.JobInfo.failures:type_name -> tidemark.v1.JobFailure
-	36, // 35: tidemark.v1.JobInfo.parent:type_name -> tidemark.v1.JobParent
-	37, // 36: tidemark.v1.JobInfo.children:type_name -> tidemark.v1.JobChildren
-	38, // 37: tidemark.v1.JobChildren.waiting_for:type_name -> tidemark.v1.AwaitedChild
-	1,  // 38: tidemark.v1.AwaitedChild.state:type_name -> tidemark.v1.QueueJobState
-	67, // 39: tidemark.v1.WaitForJobRequest.liveness:type_name -> tidemark.v1.Liveness
-	46, // 40: tidemark.v1.WaitForJobResponse.ended:type_name -> tidemark.v1.QueueJobEvent
-	66, // 41: tidemark.v1.WaitForJobResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
-	67, // 42: tidemark.v1.WatchJobsRequest.liveness:type_name -> tidemark.v1.Liveness
-	44, // 43: tidemark.v1.WatchJobsResponse.started:type_name -> tidemark.v1.WatchStarted
-	46, // 44: tidemark.v1.WatchJobsResponse.event:type_name -> tidemark.v1.QueueJobEvent
-	45, // 45: tidemark.v1.WatchJobsResponse.gap:type_name -> tidemark.v1.JobEventGap
-	66, // 46: tidemark.v1.WatchJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
-	2,  // 47: tidemark.v1.QueueJobEvent.type:type_name -> tidemark.v1.QueueJobEventType
-	39, // 48: tidemark.v1.QueueJobEvent.failure:type_name -> tidemark.v1.JobFailure
-	3,  // 49: tidemark.v1.CancelJobResponse.outcome:type_name -> tidemark.v1.CancelOutcome
-	1,  // 50: tidemark.v1.ListQueueJobsRequest.state:type_name -> tidemark.v1.QueueJobState
-	35, // 51: tidemark.v1.ListQueueJobsResponse.jobs:type_name -> tidemark.v1.JobInfo
-	5,  // 52: tidemark.v1.PutRecurringJobRequest.job:type_name -> tidemark.v1.NewJob
-	63, // 53: tidemark.v1.ListRecurringJobsResponse.schedules:type_name -> tidemark.v1.RecurringJob
-	4,  // 54: tidemark.v1.QueueService.AddJobs:input_type -> tidemark.v1.AddJobsRequest
-	8,  // 55: tidemark.v1.QueueService.AddFlow:input_type -> tidemark.v1.AddFlowRequest
-	11, // 56: tidemark.v1.QueueService.GetChildren:input_type -> tidemark.v1.GetChildrenRequest
-	14, // 57: tidemark.v1.QueueService.ProcessJobs:input_type -> tidemark.v1.ProcessJobsRequest
-	31, // 58: tidemark.v1.QueueService.GetJobCounts:input_type -> tidemark.v1.GetJobCountsRequest
-	33, // 59: tidemark.v1.QueueService.FindJob:input_type -> tidemark.v1.FindJobRequest
-	40, // 60: tidemark.v1.QueueService.WaitForJob:input_type -> tidemark.v1.WaitForJobRequest
-	42, // 61: tidemark.v1.QueueService.WatchJobs:input_type -> tidemark.v1.WatchJobsRequest
-	47, // 62: tidemark.v1.QueueService.CancelJob:input_type -> tidemark.v1.CancelJobRequest
-	49, // 63: tidemark.v1.QueueService.RunJobNow:input_type -> tidemark.v1.RunJobNowRequest
-	51, // 64: tidemark.v1.QueueService.ListQueueJobs:input_type -> tidemark.v1.ListQueueJobsRequest
-	53, // 65: tidemark.v1.QueueService.ResendJobs:input_type -> tidemark.v1.ResendJobsRequest
-	55, // 66: tidemark.v1.QueueService.DiscardJobs:input_type -> tidemark.v1.DiscardJobsRequest
-	57, // 67: tidemark.v1.QueueService.PutRecurringJob:input_type -> tidemark.v1.PutRecurringJobRequest
-	59, // 68: tidemark.v1.QueueService.DeleteRecurringJob:input_type -> tidemark.v1.DeleteRecurringJobRequest
-	61, // 69: tidemark.v1.QueueService.ListRecurringJobs:input_type -> tidemark.v1.ListRecurringJobsRequest
-	6,  // 70: tidemark.v1.QueueService.AddJobs:output_type -> tidemark.v1.AddJobsResponse
-	10, // 71: tidemark.v1.QueueService.AddFlow:output_type -> tidemark.v1.AddFlowResponse
-	12, // 72: tidemark.v1.QueueService.GetChildren:output_type -> tidemark.v1.GetChildrenResponse
-	25, // 73: tidemark.v1.QueueService.ProcessJobs:output_type -> tidemark.v1.ProcessJobsResponse
-	32, // 74: tidemark.v1.QueueService.GetJobCounts:output_type -> tidemark.v1.GetJobCountsResponse
-	34, // 75: tidemark.v1.QueueService.FindJob:output_type -> tidemark.v1.FindJobResponse
-	41, // 76: tidemark.v1.QueueService.WaitForJob:output_type -> tidemark.v1.WaitForJobResponse
-	43, // 77: tidemark.v1.QueueService.WatchJobs:output_type -> tidemark.v1.WatchJobsResponse
-	48, // 78: tidemark.v1.QueueService.CancelJob:output_type -> tidemark.v1.CancelJobResponse
-	50, // 79: tidemark.v1.QueueService.RunJobNow:output_type -> tidemark.v1.RunJobNowResponse
-	52, // 80: tidemark.v1.QueueService.ListQueueJobs:output_type -> tidemark.v1.ListQueueJobsResponse
-	54, // 81: tidemark.v1.QueueService.ResendJobs:output_type -> tidemark.v1.ResendJobsResponse
-	56, // 82: tidemark.v1.QueueService.DiscardJobs:output_type -> tidemark.v1.DiscardJobsResponse
-	58, // 83: tidemark.v1.QueueService.PutRecurringJob:output_type -> tidemark.v1.PutRecurringJobResponse
-	60, // 84: tidemark.v1.QueueService.DeleteRecurringJob:output_type -> tidemark.v1.DeleteRecurringJobResponse
-	62, // 85: tidemark.v1.QueueService.ListRecurringJobs:output_type -> tidemark.v1.ListRecurringJobsResponse
-	70, // [70:86] is the sub-list for method output_type
-	54, // [54:70] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	65, // 6: tidemark.v1.AddFlowResponse.error:type_name -> tidemark.v1.ItemError
+	13, // 7: tidemark.v1.GetChildrenResponse.children:type_name -> tidemark.v1.ChildInfo
+	0,  // 8: tidemark.v1.ChildInfo.state:type_name -> tidemark.v1.ChildState
+	15, // 9: tidemark.v1.ProcessJobsRequest.start:type_name -> tidemark.v1.WorkerStart
+	17, // 10: tidemark.v1.ProcessJobsRequest.update:type_name -> tidemark.v1.WorkerUpdate
+	66, // 11: tidemark.v1.ProcessJobsRequest.heartbeat:type_name -> tidemark.v1.Heartbeat
+	67, // 12: tidemark.v1.WorkerStart.liveness:type_name -> tidemark.v1.Liveness
+	16, // 13: tidemark.v1.WorkerStart.resume:type_name -> tidemark.v1.WorkerResume
+	18, // 14: tidemark.v1.WorkerUpdate.reports:type_name -> tidemark.v1.JobReport
+	19, // 15: tidemark.v1.WorkerUpdate.results:type_name -> tidemark.v1.JobResult
+	20, // 16: tidemark.v1.JobResult.completed:type_name -> tidemark.v1.CompleteJob
+	21, // 17: tidemark.v1.JobResult.failed:type_name -> tidemark.v1.FailJob
+	22, // 18: tidemark.v1.JobResult.released:type_name -> tidemark.v1.ReleaseJob
+	23, // 19: tidemark.v1.CompleteJob.jobs:type_name -> tidemark.v1.FollowUpJob
+	24, // 20: tidemark.v1.CompleteJob.records:type_name -> tidemark.v1.FollowUpRecord
+	5,  // 21: tidemark.v1.FollowUpJob.job:type_name -> tidemark.v1.NewJob
+	64, // 22: tidemark.v1.FollowUpRecord.headers:type_name -> tidemark.v1.Header
+	26, // 23: tidemark.v1.ProcessJobsResponse.started:type_name -> tidemark.v1.WorkerStarted
+	29, // 24: tidemark.v1.ProcessJobsResponse.job:type_name -> tidemark.v1.DeliveredJob
+	27, // 25: tidemark.v1.ProcessJobsResponse.confirmed:type_name -> tidemark.v1.ConfirmedResults
+	30, // 26: tidemark.v1.ProcessJobsResponse.lost:type_name -> tidemark.v1.LostJob
+	65, // 27: tidemark.v1.ProcessJobsResponse.warning:type_name -> tidemark.v1.ItemError
+	66, // 28: tidemark.v1.ProcessJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	28, // 29: tidemark.v1.ConfirmedResults.results:type_name -> tidemark.v1.ConfirmedResult
+	65, // 30: tidemark.v1.ConfirmedResult.error:type_name -> tidemark.v1.ItemError
+	64, // 31: tidemark.v1.DeliveredJob.headers:type_name -> tidemark.v1.Header
+	35, // 32: tidemark.v1.FindJobResponse.job:type_name -> tidemark.v1.JobInfo
+	1,  // 33: tidemark.v1.JobInfo.state:type_name -> tidemark.v1.QueueJobState
+	64, // 34: tidemark.v1.JobInfo.headers:type_name -> tidemark.v1.Header
+	39, // 35: tidemark.v1.JobInfo.failures:type_name -> tidemark.v1.JobFailure
+	36, // 36: tidemark.v1.JobInfo.parent:type_name -> tidemark.v1.JobParent
+	37, // 37: tidemark.v1.JobInfo.children:type_name -> tidemark.v1.JobChildren
+	38, // 38: tidemark.v1.JobChildren.waiting_for:type_name -> tidemark.v1.AwaitedChild
+	1,  // 39: tidemark.v1.AwaitedChild.state:type_name -> tidemark.v1.QueueJobState
+	67, // 40: tidemark.v1.WaitForJobRequest.liveness:type_name -> tidemark.v1.Liveness
+	46, // 41: tidemark.v1.WaitForJobResponse.ended:type_name -> tidemark.v1.QueueJobEvent
+	66, // 42: tidemark.v1.WaitForJobResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	67, // 43: tidemark.v1.WatchJobsRequest.liveness:type_name -> tidemark.v1.Liveness
+	44, // 44: tidemark.v1.WatchJobsResponse.started:type_name -> tidemark.v1.WatchStarted
+	46, // 45: tidemark.v1.WatchJobsResponse.event:type_name -> tidemark.v1.QueueJobEvent
+	45, // 46: tidemark.v1.WatchJobsResponse.gap:type_name -> tidemark.v1.JobEventGap
+	66, // 47: tidemark.v1.WatchJobsResponse.heartbeat:type_name -> tidemark.v1.Heartbeat
+	2,  // 48: tidemark.v1.QueueJobEvent.type:type_name -> tidemark.v1.QueueJobEventType
+	39, // 49: tidemark.v1.QueueJobEvent.failure:type_name -> tidemark.v1.JobFailure
+	3,  // 50: tidemark.v1.CancelJobResponse.outcome:type_name -> tidemark.v1.CancelOutcome
+	1,  // 51: tidemark.v1.ListQueueJobsRequest.state:type_name -> tidemark.v1.QueueJobState
+	35, // 52: tidemark.v1.ListQueueJobsResponse.jobs:type_name -> tidemark.v1.JobInfo
+	5,  // 53: tidemark.v1.PutRecurringJobRequest.job:type_name -> tidemark.v1.NewJob
+	63, // 54: tidemark.v1.ListRecurringJobsResponse.schedules:type_name -> tidemark.v1.RecurringJob
+	4,  // 55: tidemark.v1.QueueService.AddJobs:input_type -> tidemark.v1.AddJobsRequest
+	8,  // 56: tidemark.v1.QueueService.AddFlow:input_type -> tidemark.v1.AddFlowRequest
+	11, // 57: tidemark.v1.QueueService.GetChildren:input_type -> tidemark.v1.GetChildrenRequest
+	14, // 58: tidemark.v1.QueueService.ProcessJobs:input_type -> tidemark.v1.ProcessJobsRequest
+	31, // 59: tidemark.v1.QueueService.GetJobCounts:input_type -> tidemark.v1.GetJobCountsRequest
+	33, // 60: tidemark.v1.QueueService.FindJob:input_type -> tidemark.v1.FindJobRequest
+	40, // 61: tidemark.v1.QueueService.WaitForJob:input_type -> tidemark.v1.WaitForJobRequest
+	42, // 62: tidemark.v1.QueueService.WatchJobs:input_type -> tidemark.v1.WatchJobsRequest
+	47, // 63: tidemark.v1.QueueService.CancelJob:input_type -> tidemark.v1.CancelJobRequest
+	49, // 64: tidemark.v1.QueueService.RunJobNow:input_type -> tidemark.v1.RunJobNowRequest
+	51, // 65: tidemark.v1.QueueService.ListQueueJobs:input_type -> tidemark.v1.ListQueueJobsRequest
+	53, // 66: tidemark.v1.QueueService.ResendJobs:input_type -> tidemark.v1.ResendJobsRequest
+	55, // 67: tidemark.v1.QueueService.DiscardJobs:input_type -> tidemark.v1.DiscardJobsRequest
+	57, // 68: tidemark.v1.QueueService.PutRecurringJob:input_type -> tidemark.v1.PutRecurringJobRequest
+	59, // 69: tidemark.v1.QueueService.DeleteRecurringJob:input_type -> tidemark.v1.DeleteRecurringJobRequest
+	61, // 70: tidemark.v1.QueueService.ListRecurringJobs:input_type -> tidemark.v1.ListRecurringJobsRequest
+	6,  // 71: tidemark.v1.QueueService.AddJobs:output_type -> tidemark.v1.AddJobsResponse
+	10, // 72: tidemark.v1.QueueService.AddFlow:output_type -> tidemark.v1.AddFlowResponse
+	12, // 73: tidemark.v1.QueueService.GetChildren:output_type -> tidemark.v1.GetChildrenResponse
+	25, // 74: tidemark.v1.QueueService.ProcessJobs:output_type -> tidemark.v1.ProcessJobsResponse
+	32, // 75: tidemark.v1.QueueService.GetJobCounts:output_type -> tidemark.v1.GetJobCountsResponse
+	34, // 76: tidemark.v1.QueueService.FindJob:output_type -> tidemark.v1.FindJobResponse
+	41, // 77: tidemark.v1.QueueService.WaitForJob:output_type -> tidemark.v1.WaitForJobResponse
+	43, // 78: tidemark.v1.QueueService.WatchJobs:output_type -> tidemark.v1.WatchJobsResponse
+	48, // 79: tidemark.v1.QueueService.CancelJob:output_type -> tidemark.v1.CancelJobResponse
+	50, // 80: tidemark.v1.QueueService.RunJobNow:output_type -> tidemark.v1.RunJobNowResponse
+	52, // 81: tidemark.v1.QueueService.ListQueueJobs:output_type -> tidemark.v1.ListQueueJobsResponse
+	54, // 82: tidemark.v1.QueueService.ResendJobs:output_type -> tidemark.v1.ResendJobsResponse
+	56, // 83: tidemark.v1.QueueService.DiscardJobs:output_type -> tidemark.v1.DiscardJobsResponse
+	58, // 84: tidemark.v1.QueueService.PutRecurringJob:output_type -> tidemark.v1.PutRecurringJobResponse
+	60, // 85: tidemark.v1.QueueService.DeleteRecurringJob:output_type -> tidemark.v1.DeleteRecurringJobResponse
+	62, // 86: tidemark.v1.QueueService.ListRecurringJobs:output_type -> tidemark.v1.ListRecurringJobsResponse
+	71, // [71:87] is the sub-list for method output_type
+	55, // [55:71] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_tidemark_v1_queues_proto_init() }

@@ -51,15 +51,16 @@ const (
 // docs/reference/grpc.md explains.
 type QueueServiceClient interface {
 	// Adds jobs in the order of the request, and responds when they are stored. The call has an error status if
-	// no job has succeeded. Otherwise, check the `error` of each result.
+	// no job has succeeded and none was refused because of `retry_age_ms`. Otherwise, check the `error` of each
+	// result.
 	//
 	// The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
 	// call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
-	// the call.
+	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each a `retry_id`, and repeat the call with
+	// `retry_age_ms`.
 	AddJobs(ctx context.Context, in *AddJobsRequest, opts ...grpc.CallOption) (*AddJobsResponse, error)
 	// Adds a tree of jobs as a whole. Each parent runs after its children. All queues must exist. The deadline
-	// applies as in AddJobs, and the call can be repeated safely if the root has an ID.
+	// applies as in AddJobs, and the call can be repeated safely if the root has a `retry_id` or an `id`.
 	AddFlow(ctx context.Context, in *AddFlowRequest, opts ...grpc.CallOption) (*AddFlowResponse, error)
 	// Returns the children of a job, with their results.
 	GetChildren(ctx context.Context, in *GetChildrenRequest, opts ...grpc.CallOption) (*GetChildrenResponse, error)
@@ -313,15 +314,16 @@ func (c *queueServiceClient) ListRecurringJobs(ctx context.Context, in *ListRecu
 // docs/reference/grpc.md explains.
 type QueueServiceServer interface {
 	// Adds jobs in the order of the request, and responds when they are stored. The call has an error status if
-	// no job has succeeded. Otherwise, check the `error` of each result.
+	// no job has succeeded and none was refused because of `retry_age_ms`. Otherwise, check the `error` of each
+	// result.
 	//
 	// The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
 	// call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
-	// the call.
+	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each a `retry_id`, and repeat the call with
+	// `retry_age_ms`.
 	AddJobs(context.Context, *AddJobsRequest) (*AddJobsResponse, error)
 	// Adds a tree of jobs as a whole. Each parent runs after its children. All queues must exist. The deadline
-	// applies as in AddJobs, and the call can be repeated safely if the root has an ID.
+	// applies as in AddJobs, and the call can be repeated safely if the root has a `retry_id` or an `id`.
 	AddFlow(context.Context, *AddFlowRequest) (*AddFlowResponse, error)
 	// Returns the children of a job, with their results.
 	GetChildren(context.Context, *GetChildrenRequest) (*GetChildrenResponse, error)

@@ -33,7 +33,9 @@ export function addResult(
   write: () => BufferedWrite,
 ): AddResult {
   if (receipt !== undefined) {
-    const result = { id: id ?? derivedJobId(receipt), isDuplicate: receipt.isDuplicateJob === true };
+    // A retry gets the result of the attempt that has stored the job.
+    const isDuplicate = receipt.isDuplicateJob === true && receipt.isRepeated !== true;
+    const result = { id: id ?? derivedJobId(receipt), isDuplicate };
     return debounce === undefined ? result : { ...result, hasReplaced: receipt.hasReplacedJob === true };
   }
   const get = (): string => {

@@ -254,6 +254,7 @@ export class ProducerBatch implements BatchPosition {
         onDisk,
         duplicate,
       };
+      if (original !== undefined && original.offset >= 0) Object.assign(stored, { isRepeated: true });
       if (receipt.hasReplacedJob?.(index) === true) Object.assign(stored, { hasReplacedJob: true });
       callback(
         undefined,

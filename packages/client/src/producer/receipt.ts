@@ -26,6 +26,8 @@ export interface Receipt {
    * offset then. It is also set for a repeated record ID, whose receipt has the position of the original.
    */
   readonly isDuplicateJob?: true;
+  /** Set if the record was dropped because its partition has stored one with the same record ID. */
+  readonly isRepeated?: true;
   /**
    * Set if an earlier job with the same ID was cancelled in favor of this record (header
    * `tidemark.job.replace`).

@@ -27,6 +27,7 @@ export * from './node-context.ts';
 export type * from './ports.ts';
 export { defineAdminCall, requireName } from './public/admin-call.ts';
 export { callerError, inCallerTerms } from './public/caller-terms.ts';
+export { queueConfigs, QueueGrowth } from './public/queue-configs.ts';
 export { pageByName } from './public/name-page.ts';
 export { timeLeftMs } from './public/call-deadline.ts';
 export type { StoredPosition } from './public/consumer-streams.ts';

@@ -16,6 +16,8 @@ export const formatLevels = {
   brokerFitness: 5,
   /** The journal in a log directory, and the report that it was lost. */
   journal: 5,
+  /** A produced record that has both a job ID and a record ID. */
+  jobWithRecordId: 5,
 } as const;
 
 export type VersionedFormat = keyof typeof formatLevels;

@@ -41,12 +41,14 @@ class AddFlowRequest(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[FlowJob, _Mapping]]] = ..., retry_age_ms: _Optional[int] = ...) -> None: ...
 
 class AddFlowResponse(_message.Message):
-    __slots__ = ["duplicate", "id"]
+    __slots__ = ["duplicate", "error", "id"]
     DUPLICATE_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
     ID_FIELD_NUMBER: _ClassVar[int]
     duplicate: bool
+    error: _types_pb2.ItemError
     id: str
-    def __init__(self, id: _Optional[str] = ..., duplicate: bool = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., duplicate: bool = ..., error: _Optional[_Union[_types_pb2.ItemError, _Mapping]] = ...) -> None: ...
 
 class AddJobResult(_message.Message):
     __slots__ = ["duplicate", "error", "id", "replaced"]

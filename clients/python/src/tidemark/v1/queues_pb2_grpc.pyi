@@ -24,19 +24,20 @@ class QueueServiceStub:
         tidemark.v1.queues_pb2.AddJobsResponse,
     ]
     """Adds jobs in the order of the request, and responds when they are stored. The call has an error status if
-    no job has succeeded. Otherwise, check the `error` of each result.
+    no job has succeeded and none was refused because of `retry_age_ms`. Otherwise, check the `error` of each
+    result.
 
     The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
     call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-    DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
-    the call.
+    DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each a `retry_id`, and repeat the call with
+    `retry_age_ms`.
     """
     AddFlow: grpc.UnaryUnaryMultiCallable[
         tidemark.v1.queues_pb2.AddFlowRequest,
         tidemark.v1.queues_pb2.AddFlowResponse,
     ]
     """Adds a tree of jobs as a whole. Each parent runs after its children. All queues must exist. The deadline
-    applies as in AddJobs, and the call can be repeated safely if the root has an ID.
+    applies as in AddJobs, and the call can be repeated safely if the root has a `retry_id` or an `id`.
     """
     GetChildren: grpc.UnaryUnaryMultiCallable[
         tidemark.v1.queues_pb2.GetChildrenRequest,
@@ -150,12 +151,13 @@ class QueueServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> tidemark.v1.queues_pb2.AddJobsResponse:
         """Adds jobs in the order of the request, and responds when they are stored. The call has an error status if
-        no job has succeeded. Otherwise, check the `error` of each result.
+        no job has succeeded and none was refused because of `retry_age_ms`. Otherwise, check the `error` of each
+        result.
 
         The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
         call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-        DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
-        the call.
+        DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each a `retry_id`, and repeat the call with
+        `retry_age_ms`.
         """
     @abc.abstractmethod
     def AddFlow(
@@ -164,7 +166,7 @@ class QueueServiceServicer(metaclass=abc.ABCMeta):
         context: grpc.ServicerContext,
     ) -> tidemark.v1.queues_pb2.AddFlowResponse:
         """Adds a tree of jobs as a whole. Each parent runs after its children. All queues must exist. The deadline
-        applies as in AddJobs, and the call can be repeated safely if the root has an ID.
+        applies as in AddJobs, and the call can be repeated safely if the root has a `retry_id` or an `id`.
         """
     @abc.abstractmethod
     def GetChildren(

@@ -98,11 +98,7 @@ describe('record IDs', () => {
         (await Promise.all(sent)).flatMap((each, at) => (each.isDuplicateJob === true ? at : [])),
       ).to.deep.equal([2, 4]);
       expect(await fixture.values(topic)).to.deep.equal(['0', '1', '3']);
-      for (const headers of [
-        { ...record, ...job },
-        { [RECORD_ID_HEADER]: '' },
-        { [RECORD_ID_HEADER]: 'x'.repeat(257) },
-      ])
+      for (const headers of [{ [RECORD_ID_HEADER]: '' }, { [RECORD_ID_HEADER]: 'x'.repeat(257) }])
         expect(await failureOf(send('', { headers }))).to.contain('INVALID_RECORD');
     }),
   );

@@ -70,6 +70,8 @@ export class JobAdmission {
   readonly ended: Promise<undefined>;
   /** Map from the index of a record in the request to its job ID. */
   ids: ReadonlyMap<number, string> = new Map();
+  /** The indexes of the records that `ids` leaves out, because they repeat a record ID. */
+  repeated: readonly number[] = [];
   /** Undefined while there is nothing to claim. */
   claimant: JobIdClaimant | undefined;
   claim: JobIdClaim | undefined;
@@ -83,6 +85,12 @@ export class JobAdmission {
   /** The indexes of the records that will not be appended. */
   get duplicates(): readonly number[] {
     return this.claim?.duplicates ?? [];
+  }
+
+  releaseClaim(): void {
+    this.claimant?.release();
+    this.claimant = undefined;
+    this.claim = undefined;
   }
 
   end(): void {

@@ -110,14 +110,15 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
 
 /**
  * Returns the IDs and revisions in a request by the index of their record, and the indexes of the records
- * that replace jobs. It also says whether a record names an owner or claims a derived ID. It stops after more
- * than `maxCount` IDs.
+ * that replace jobs. It also says whether a record names an owner or claims a derived ID. It leaves out the
+ * records with the indexes in `skipped`, and stops after more than `maxCount` IDs.
  */
 export function requestedJobIds(
   request: PartitionBatches,
   codecs: Codecs,
   topicId: string,
   maxCount: number,
+  skipped: ReadonlySet<number>,
 ): {
   readonly ids: ReadonlyMap<number, string>;
   readonly replacing: ReadonlySet<number>;
@@ -133,7 +134,7 @@ export function requestedJobIds(
     const headers = record.headers();
     hasDerivedId ||= headers.some((header) => claimsDerivedJobId(header, topicId));
     const job = jobHeaders(headers);
-    if (job === undefined) return true;
+    if (job === undefined || skipped.has(index)) return true;
     if (job.isDebounced) replacing.add(index);
     ids.set(index, job.id);
     if (job.revision > 0)

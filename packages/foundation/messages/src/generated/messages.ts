@@ -6491,11 +6491,13 @@ export interface AddFlowRequestOutput {
 export interface AddFlowResponse {
   'id'?: (string);
   'duplicate'?: (boolean);
+  'error'?: (ItemError | null);
 }
 
 export interface AddFlowResponseOutput {
   'id': (string);
   'duplicate': (boolean);
+  'error': (ItemErrorOutput | null);
 }
 
 export interface AddJobResult {

@@ -6,13 +6,7 @@ import type { AddOptions } from '@tidemark/client';
 import { ownHeaders } from '@tidemark/client/internal';
 import { encodeUtf8 } from '@tidemark/core';
 import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
-import {
-  MAX_DELAY_MS,
-  MAX_JOB_ATTEMPTS,
-  MAX_JOB_DURATION_MS,
-  RECORD_ID_HEADER,
-  validateJobId,
-} from '@tidemark/record';
+import { MAX_DELAY_MS, MAX_JOB_ATTEMPTS, MAX_JOB_DURATION_MS, validateJobId } from '@tidemark/record';
 import { invalidRequest } from '../invalid-request.ts';
 
 /** Estimated memory overhead of each pending job and of each header, on top of their content. */
@@ -24,9 +18,9 @@ const MAX_DATE_MS = 8.64e15;
 /**
  * Converts a job of a request into the options of `Queue.add`. Throws INVALID_REQUEST for input that the
  * conversion would silently drop, and for invalid times, whose options have other names. The client library
- * validates everything else.
+ * validates everything else. If `retryHeader` is given, the job gets its retry ID in that header.
  */
-export function toAddOptions(job: NewJobOutput): AddOptions {
+export function toAddOptions(job: NewJobOutput, retryHeader?: string): AddOptions {
   const { id, key, priority, delayMs, deliverAtMs, backoffDelaysMs } = job;
   checkTimes(job);
   return {
@@ -42,16 +36,15 @@ export function toAddOptions(job: NewJobOutput): AddOptions {
     delay: delayMs,
     debounce: job.debounceMs,
     at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
-    headers: toHeaders(headersWithRetryId(job)),
+    headers: toHeaders(headersWithRetryId(job, retryHeader)),
   };
 }
 
-/** A retry ID is the record ID of the job. */
-function headersWithRetryId({ id, retryId, headers }: NewJobOutput): readonly HeaderOutput[] {
+function headersWithRetryId({ retryId, headers }: NewJobOutput, key?: string): readonly HeaderOutput[] {
   if (retryId === '') return headers;
-  const reason = id === '' ? validateJobId(retryId) : 'is not needed for a job with an id; set only one';
+  const reason = validateJobId(retryId);
   if (reason !== undefined) throw invalidRequest(`retry_id ${reason}`);
-  return [...headers, { key: RECORD_ID_HEADER, value: encodeUtf8(retryId) }];
+  return key === undefined ? headers : [...headers, { key, value: encodeUtf8(retryId) }];
 }
 
 function checkTimes(job: NewJobOutput): void {

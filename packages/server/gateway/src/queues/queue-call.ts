@@ -25,17 +25,23 @@ export const PAGE_BYTES = 512 * 1024;
 const CALL_BYTES = 4 * 1024;
 const MAX_SEND_TIMEOUT_MS = 120_000;
 
+interface AddLimits {
+  readonly queue: string;
+  readonly bytes: MemoryBytes;
+  readonly limitMs?: number;
+}
+
 export const callEndedError = (): TidemarkError =>
   new TidemarkError('NETWORK_EXCEPTION', 'the call has ended');
 
 /**
  * Runs `add` within the limits of a call: checks the write permission, reserves `bytes` of memory for the
- * jobs, and applies the call's deadline. Jobs that are still unsent when the call ends are dropped.
+ * jobs, and applies the call's deadline, or `limitMs` if that is shorter. Jobs that are still unsent when the call ends are dropped.
  */
 export async function addWithin<Response>(
   context: QueueServiceContext,
   call: ApiCall,
-  { queue, bytes }: { readonly queue: string; readonly bytes: MemoryBytes },
+  { queue, bytes, limitMs = Infinity }: AddLimits,
   add: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<Response>,
 ): Promise<Response> {
   const { clock, memoryShares, queueGateway } = context;
@@ -45,8 +51,9 @@ export async function addWithin<Response>(
   // of `describe`, and the error would tell the user to grant a permission that is not sufficient.
   const denied = topicPermission(context, call.caller, 'write')({ topic: queue, topicId: '' });
   if (denied !== undefined) throw TidemarkError.from(denied);
-  const sendTimeout =
+  const callMs =
     call.deadlineMs === undefined ? DEFAULT_SEND_TIMEOUT_MS : timeLeftMs(clock, call, MAX_SEND_TIMEOUT_MS);
+  const sendTimeout = Math.min(callMs, limitMs);
   const { heapBytes, bufferBytes } = bytes;
   const memory = memoryShares.openData(call, 'write', heapBytes, bufferBytes);
   if (!memory.tryCharge(heapBytes, bufferBytes)) throw memory.shortageError(heapBytes, bufferBytes);

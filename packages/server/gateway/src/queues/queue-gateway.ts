@@ -1,7 +1,14 @@
 // Holds the state that all QueueService calls on a broker share: the pool of in-process clients, the size of
 // each queue's pending jobs, and the shutdown flag.
 
-import { callerError, shuttingDownError, type Caller, type StreamUse, type NodeContext } from '@tidemark/api';
+import {
+  callerError,
+  QueueGrowth,
+  shuttingDownError,
+  type Caller,
+  type StreamUse,
+  type NodeContext,
+} from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
@@ -40,6 +47,7 @@ export interface QueueServiceContext
 
 export class QueueGateway {
   readonly clients: CallerClients;
+  readonly growth: QueueGrowth;
   readonly #context: GatewayContext;
   /** Map from queue name to the total size of the jobs that are being added but are not stored yet. */
   readonly #pendingBytes = new Map<string, number>();
@@ -48,6 +56,7 @@ export class QueueGateway {
   constructor(context: CallerClientsContext) {
     this.#context = context;
     this.clients = new CallerClients(context);
+    this.growth = new QueueGrowth(context);
   }
 
   get isClosed(): boolean {

@@ -93,10 +93,9 @@ describe('a job with a retry ID', () => {
     expect(await add(fixture, 1, [{ retryId: 'a' }])).to.deep.equal(ids);
   });
 
-  scenario('is refused with an ID, in a flow, or if the retry ID is too long', async (fixture) => {
-    for (const job of [{ retryId: 'a', id: 'a' }, { retryId: 'a'.repeat(257) }])
-      expect(await failureOf(add(fixture, 0, [job]))).to.contain('retry_id');
-    const flow = { jobs: [{ queue, job: { retryId: 'a' } }] };
+  scenario('is refused as a child in a flow, or if the retry ID is too long', async (fixture) => {
+    expect(await failureOf(add(fixture, 0, [{ retryId: 'a'.repeat(257) }]))).to.contain('retry_id');
+    const flow = { jobs: [{}, { retryId: 'a' }].map((job) => ({ queue, job })) };
     expect(await failureOf(broker(fixture, 0).unary(queueService.AddFlow, flow))).to.contain('retry_id');
   });
 });

@@ -7,7 +7,6 @@
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import {
   findStoredRecordId,
-  JOB_ID_HEADER,
   MAX_JOB_ID_BYTES,
   RECORD_ID_HEADER,
   recordIdStamp,
@@ -116,7 +115,7 @@ function stampRecordIds(options: RulesOptions, append: PendingAppend): Failure |
     found.hasCopy ||= findStoredRecordId(headers, partition.topicId) !== undefined;
     const id = findIdHeader(headers)?.value;
     if (id === undefined) return true;
-    found.fault = validateId(id?.length ?? 0, headers, batch);
+    found.fault = validateId(id?.length ?? 0, batch);
     requested.push({ index, key: record.key(), id: id! });
     return found.fault === undefined;
   });
@@ -134,18 +133,11 @@ function stampRecordIds(options: RulesOptions, append: PendingAppend): Failure |
   return replaceRecords(options, append, bytes);
 }
 
-function validateId(
-  sizeBytes: number,
-  headers: readonly RecordHeader[],
-  batch: ValidatedBatch,
-): string | undefined {
+function validateId(sizeBytes: number, batch: ValidatedBatch): string | undefined {
   if (sizeBytes === 0 || sizeBytes > MAX_JOB_ID_BYTES)
     return `has ${sizeBytes} bytes: use 1 to ${MAX_JOB_ID_BYTES}`;
   if (batch.isTransactional) return 'cannot be used in a transaction: remove it';
   // The leader would have to decompress and compress the batch on the event loop to replace the headers.
   if (batch.compression !== 'none') return 'cannot be used in a compressed batch: set compression.type=none';
-  const isJob = headers.some(({ key }) => key === JOB_ID_HEADER);
-  return isJob
-    ? `cannot be combined with ${JOB_ID_HEADER}, which makes retries safe, too: remove it`
-    : undefined;
+  return undefined;
 }

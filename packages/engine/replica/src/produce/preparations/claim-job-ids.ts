@@ -1,5 +1,6 @@
 // Claims the job IDs of the records, so that no other partition takes them before the append. A claim that
-// was lost during a wait is acquired again.
+// was lost during a wait is acquired again. A record that repeats a record ID claims nothing, so the retry of a
+// debounced job replaces neither its original nor a later job.
 //
 // Contract: a request with job IDs holds back the later requests of its producer, also those without IDs,
 // until it is appended or rejected.
@@ -60,12 +61,17 @@ export function claimJobIds(options: ClaimOptions): AppendPreparation<Outcome> {
       if (jobs === undefined) return undefined;
       if (isFailure(outcome)) return outcome;
       jobs.claim = outcome ?? jobs.claim;
+      // During the wait, another attempt may have stored some of the records.
+      if (!isSameList(jobs.repeated, append.recordIds?.repeated)) jobs.releaseClaim();
       if (jobs.claimant === undefined) return beginClaim(options, append, jobs);
       const failed = jobs.claim!.check();
       return failed === JOB_ID_CLAIM_LOST ? jobs.claimant.acquire() : failed;
     },
   };
 }
+
+const isSameList = (one: readonly number[], other: readonly number[] = []): boolean =>
+  one.length === other.length && one.every((index, at) => index === other[at]);
 
 /** Returns undefined if there is nothing to claim. */
 function beginClaim(
@@ -76,11 +82,13 @@ function beginClaim(
   const { codecs, jobIds } = options;
   const { request, partition, sent } = append;
   const first = sent.batches[0]!;
+  jobs.repeated = append.recordIds?.repeated ?? [];
   const { ids, replacing, revisions, hasOwner, hasDerivedId } = requestedJobIds(
     sent,
     codecs,
     partition.topicId,
     MAX_IDS,
+    new Set(jobs.repeated),
   );
   if (hasDerivedId) {
     const bytes = withoutDerivedJobIds(sent, partition.topicId, codecs);
