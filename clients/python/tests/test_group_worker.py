@@ -4,17 +4,21 @@ from scripted_broker import Gate, Hanging
 import tidemark
 
 
+def place(partition):
+    return {"topic": "t", "partition": partition}
+
+
 def join(broker, token=b"token"):
     call = broker.accept("ConsumeRecords")
     request = call.take().join
     call.send(joined={"resume_token": token})
-    call.send(assigned={"positions": [{"partition": 0}, {"partition": 1}]})
+    call.send(assigned={"positions": [place(0), place(1)]})
     return call, request
 
 
 def deliver(call, partition, *offsets):
     records = [
-        {"partition": partition, "offset": at, "delivery_id": b"%d:%d" % (partition, at)} for at in offsets
+        {**place(partition), "offset": at, "delivery_id": b"%d:%d" % (partition, at)} for at in offsets
     ]
     call.send(records={"records": records, "delivery_id": b"message %d:%d" % (partition, offsets[0])})
 
@@ -33,7 +37,7 @@ def test_a_recall_releases_the_waiting_records_while_the_handler_runs(broker, cl
     call, _ = join(broker)
     deliver(call, 0, 0, 1, 2)
     gate.entered.get()
-    call.send(recalled={"partitions": [{"partition": 0}]})
+    call.send(recalled={"partitions": [place(0)]})
     assert call.take().release.delivery_ids == [b"0:1"]
     gate.open()
     assert call.take().acknowledge.delivery_ids == [b"0:0"]
@@ -75,7 +79,7 @@ def test_a_backoff_pauses_the_partition_and_holds_no_record(broker, client):
     deliver(call, 0, 0, 1)
     gate.open(ValueError())
     assert len(call.take().pause.partitions) == 1
-    call.send(recalled={"partitions": [{"partition": 0}]})
+    call.send(recalled={"partitions": [place(0)]})
     assert call.take().release.delivery_ids == [b"0:0"]
 
 
@@ -114,8 +118,9 @@ def test_a_lost_partition_cancels_its_handler_and_waits_for_it(broker, in_loop):
     call, _ = join(broker)
     deliver(call, 0, 0)
     hanging.begun.get()
-    call.send(revoked={"positions": [{"partition": 0}], "lost": True})
+    call.send(revoked={"positions": [place(0)], "lost": True})
     hanging.entered.get()
+    call.send(assigned={"positions": [place(0)]})
     deliver(call, 0, 0)
     deliver(call, 1, 0)
     assert hanging.begun.get().partition == 1

@@ -58,7 +58,7 @@ def program(address, source):
 def test_records_arrive_as_they_were_sent(client, acks):
     topic = client.topic(f"plain-{acks}", partitions=1, acks=acks)
     topic.send({"a": 1}, key="ann", headers={"h": "v", "null": None})
-    topic.send(None)
+    topic.send(tidemark.TOMBSTONE)
     topic.send(b"", key=b"")
     first(topic, 3)
     full, tombstone, empty, batched = first(fill(topic, 1), 4)

@@ -1,7 +1,10 @@
 """The client for Tidemark. Begin with `connect`, or with `tidemark.aio.connect` for asyncio."""
 
 from . import aio
-from ._blocking import Client, Delivery, Producer, Queue, Topic, Worker, connect
+from ._blocking import Client, Delivery, Producer, Topic, connect
+from ._blocking_queue import Queue
+from ._blocking_worker import Worker
+from ._data import NULL, TOMBSTONE
 from ._errors import (
     AuthenticationError,
     ClosedError,
@@ -22,26 +25,42 @@ from ._errors import (
     WaitTimeoutError,
 )
 from ._job import Job, JobTransaction
-from ._queue import AddedJob
+from ._job_info import ChildJob, Cron, JobCounts, JobFailure, JobInfo
+from ._middleware import Incoming, Middleware, Outgoing
+from ._new_jobs import AddedJob, AddJobsError, Flow, NewJob
 from ._records import Receipt, Record
+from ._status import WorkerStatus
 from ._transaction import Transaction
 
 __all__ = [
+    "NULL",
+    "TOMBSTONE",
+    "AddJobsError",
     "AddedJob",
     "AuthenticationError",
+    "ChildJob",
     "Client",
     "ClosedError",
     "ConflictError",
+    "Cron",
     "Delivery",
     "DeliveryError",
     "FailedRecord",
+    "Flow",
     "ForkError",
+    "Incoming",
     "InvalidRequestError",
     "Job",
+    "JobCounts",
     "JobFailedError",
+    "JobFailure",
+    "JobInfo",
     "JobTransaction",
+    "Middleware",
     "NetworkError",
+    "NewJob",
     "NotFoundError",
+    "Outgoing",
     "PermissionDeniedError",
     "Postpone",
     "Producer",
@@ -56,6 +75,7 @@ __all__ = [
     "UnrecoverableError",
     "WaitTimeoutError",
     "Worker",
+    "WorkerStatus",
     "aio",
     "connect",
 ]

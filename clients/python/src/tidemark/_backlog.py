@@ -6,7 +6,7 @@ import itertools
 import threading
 from collections.abc import Iterable, Sequence
 
-from ._handlers import Run
+from ._visit import Visit
 from .v1.records_pb2 import ReceivedRecord
 
 
@@ -21,18 +21,16 @@ class Origin:
 class Backlog:
     """The unacknowledged records of one partition, in order.
 
-    The first `begun` were given to the handler, and the first `done` of those have succeeded. The handler's
-    thread advances both, while the library's loop can take back the records that have not begun.
+    The first `begun` records belong to the current turn. The handler's thread takes more of them, while the
+    library's loop can take back the records that have not begun.
     """
 
-    def __init__(self, partition: int) -> None:
-        self.partition = partition
+    def __init__(self) -> None:
         self.records: list[ReceivedRecord] = []
         self.begun = 0
-        self.done = 0
         self.is_recalled = False
         self.is_lost = False
-        self.run: Run | None = None
+        self.visit: Visit | None = None
         self._origins: list[Origin] = []
         self._lock = threading.Lock()
 
@@ -41,11 +39,22 @@ class Backlog:
         self._origins += [origin] * len(records)
         self.records.extend(records)
 
-    def begin(self, limit: int) -> list[ReceivedRecord]:
+    def begin(self, visit: Visit, limit: int) -> list[ReceivedRecord]:
         with self._lock:
+            if visit.is_lost:
+                return []
             records = self.records[self.begun : self.begun + limit]
             self.begun += len(records)
             return records
+
+    def hold_first(self) -> ReceivedRecord:
+        """Keeps the first record through a recall or resume, until the turn ends."""
+        self.begun = 1
+        return self.records[0]
+
+    def begun_after(self, count: int) -> list[ReceivedRecord]:
+        with self._lock:
+            return self.records[count : self.begun]
 
     def drop_waiting(self) -> ReceivedRecord | None:
         """Forgets the records that have not begun, and returns the first of them."""
@@ -54,10 +63,10 @@ class Backlog:
             del self.records[self.begun :], self._origins[self.begun :]
             return first
 
-    def end_turn(self) -> tuple[list[ReceivedRecord], list[Origin]]:
-        """Removes and returns the records that are done. The others wait again."""
+    def end_turn(self, count: int) -> tuple[list[ReceivedRecord], list[Origin]]:
+        """Removes and returns the first records, which are done. The others wait again."""
         with self._lock:
-            count, self.begun, self.done = self.done, 0, 0
+            self.begun, self.visit = 0, None
             finished = self.records[:count], self._origins[:count]
             del self.records[:count], self._origins[:count]
             return finished

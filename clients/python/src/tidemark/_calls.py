@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable
-from typing import Generic, Literal, TypeVar
+from typing import Any, Generic, Literal, TypeVar
 
 import grpc
 from google.protobuf.message import Message
@@ -40,6 +40,9 @@ class Call(Generic[R]):
         self._path = path_of(request)
         self._request = request.SerializeToString()
         self._response = response
+        self._kind: Any = type(request)
+        self._age_ms: int | None = getattr(request, "retry_age_ms", None)
+        self._first_sent_at: float | None = None
         self._repeat = repeat
         self._deadline = deadline
         self._attempt_timeout = FIRST_TIMEOUT_SECONDS[repeat]
@@ -90,6 +93,15 @@ class Call(Generic[R]):
         self._connections.replace(self._latest)
         return True
 
+    def _next_request(self) -> bytes:
+        """Tells the broker the age of a repeated add, so that it refuses one that it might not recognize."""
+        if self._age_ms is None or self._first_sent_at is None:
+            self._first_sent_at = time.monotonic()
+            return self._request
+        age_ms = self._age_ms + 1 + int(1000 * (time.monotonic() - self._first_sent_at))
+        # Protobuf merges concatenated messages, and the last value of a field counts.
+        return self._request + bytes(self._kind(retry_age_ms=age_ms).SerializeToString())
+
     async def _attempt(self) -> R | TidemarkError:
         began = time.monotonic()
         try:
@@ -100,7 +112,7 @@ class Call(Generic[R]):
                     self._path
                 )
                 timeout = min(self._attempt_timeout, self._deadline - time.monotonic())
-                outcome = _outcome(method.future(self._request, timeout, metadata))
+                outcome = _outcome(method.future(self._next_request(), timeout, metadata))
                 if self._repeat == "if refused":
                     outcome = _while_alive(connection, outcome, self._patience)
                 response = await outcome

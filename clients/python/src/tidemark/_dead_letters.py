@@ -17,6 +17,7 @@ from .v1 import records_pb2 as pb
 _PREFIX = "__dlq.errors."
 # Brokers would delay, expire or drop the dead letter because of these headers.
 _ACTIVE_HEADERS = ("tidemark.deliver.", "tidemark.delay.", "tidemark.expire.", "tidemark.job.id")
+_EARLIER_FAILURE = "the last attempt has crashed its process, timed out or failed in another member"
 _CONFIGS = {
     "cleanup.policy": "delete",
     "max.message.bytes": str(8 * 1024 * 1024),
@@ -27,18 +28,21 @@ _CONFIGS = {
 
 class DeadLetters:
     def __init__(self, session: Session, topic: str, group: str) -> None:
-        self.topic = TopicCore(session, topic, bytes, partitions=1, configs=_CONFIGS)
+        self.topic = TopicCore(session, topic, type=bytes, partitions=1, configs=_CONFIGS)
         self._group = group
 
     async def store(
         self,
         message: pb.ReceivedRecord,
         attempts: int,
-        error: BaseException,
+        error: BaseException | None,
         commit: Callable[[list[Output]], Awaitable[None]] | None,
     ) -> None:
-        """Uses `commit`, if there is one. Outlasts any outage, because the record must not be skipped."""
-        record = Record(message, bytes)
+        """Uses `commit`, if there is one. Outlasts any outage, because the record must not be skipped.
+
+        The error is None if the last attempt was not made in this assignment of the partition.
+        """
+        record = Record[bytes](message, bytes)
         facts = {
             "topic": record.topic,
             "partition": record.partition,
@@ -46,7 +50,7 @@ class DeadLetters:
             "group": self._group,
             "delivery.count": attempts,
             "reason": "rejected" if isinstance(error, UnrecoverableError) else "deliveries exhausted",
-            "message": describe(error),
+            "message": _EARLIER_FAILURE if error is None else describe(error),
         }
         origin = {_PREFIX + name: str(value) for name, value in facts.items()}
         own = [header for header in message.headers if header.key not in origin]

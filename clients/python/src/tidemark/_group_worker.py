@@ -1,7 +1,7 @@
-"""Calls the handler of a group, and deals with its failures and transactions.
+"""Calls the handler of a group, and deals with its attempts, failures and transactions.
 
-A partition works in turns. A turn is one visit to the handler's thread or loop, for as many records as fit
-into a short time, followed by their acknowledgement or commit.
+A partition works in turns. Each turn is followed by the acknowledgement or commit of its records, and then
+by the report of its failure, if it had one.
 """
 
 from __future__ import annotations
@@ -10,9 +10,8 @@ import asyncio
 import math
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass, field
 from functools import partial
-from typing import Literal
+from typing import Any, Literal
 
 from ._backlog import Backlog
 from ._connections import MAX_MESSAGE_BYTES
@@ -28,14 +27,16 @@ from ._errors import (
     require_range,
 )
 from ._group_member import GroupMember
-from ._handlers import Handler, Run
+from ._handlers import Handler
+from ._middleware import Incoming
 from ._options import Backoff, Start, milliseconds
+from ._partition import Failure, Partition
 from ._producer import ENTRY_BYTES
 from ._records import Record, start_position
-from ._runtime import first_of
 from ._streams import MUTUAL_LIVENESS
 from ._topic import TopicCore
 from ._transaction import Output, Transaction, commit
+from ._visit import Visit
 from .v1 import records_pb2 as pb
 
 Mode = Literal["records", "batches", "transactions"]
@@ -43,34 +44,33 @@ Mode = Literal["records", "batches", "transactions"]
 TURN_SECONDS: dict[Mode, float] = {"records": 0.02, "batches": 0.02, "transactions": 0.1}
 TURN_OUTPUT_BYTES = 1024 * 1024
 MAX_DOUBLED_BACKOFF_SECONDS = 3600
-# A handler that was cancelled has this long to end, before the broker takes the worker's partitions.
-CANCELLATION_SECONDS = 60
+# The library enforces the time limit itself. The broker's limit is longer, and only catches a stalled member.
+BROKER_LIMIT_MARGIN_SECONDS = 60
 # An output topic cannot be created. No record is to blame, and all of them would become dead letters.
 TOPIC_OPTION_ERRORS = ("INVALID_CONFIG", "INVALID_PARTITIONS", "INVALID_REPLICATION_FACTOR")
 
 
-@dataclass
-class _Turn:
-    attempt: int
-    is_single: bool
-    outputs: list[Output] = field(default_factory=list)
-    error: BaseException | None = None
+class _Turn(Visit):
+    """One visit to the handler's thread or loop, for as many records as fit into a short time.
 
+    The handler's thread notes its progress only here, so an abandoned turn cannot disturb the next one.
+    """
 
-@dataclass
-class _Failure:
-    """The last failure in a partition. The timestamp tells its record from one of a recreated topic."""
-
-    offset_and_timestamp: tuple[int, int]
-    attempt: int
-    error: BaseException
-    is_final: bool
+    def __init__(self, handler: Handler, attempt: int, *, is_single: bool) -> None:
+        super().__init__(handler)
+        self.attempt = attempt
+        self.is_single = is_single
+        self.done = 0
+        """The number of records that have succeeded."""
+        self.outputs: list[list[Output]] = []
+        """What each of those records has sent in its transaction."""
+        self.error: BaseException | None = None
 
 
 class GroupWorker(GroupMember):
     def __init__(
         self,
-        topic: TopicCore,
+        topics: Sequence[TopicCore],
         group: str,
         handler: Handler,
         mode: Mode,
@@ -88,147 +88,185 @@ class GroupWorker(GroupMember):
         require_range("attempts", attempts, 1, 100)
         require_range("max_records", max_records, 1, 10_000)
         require_range("max_processing_time", max_processing_time, 1, 86_400)
-        grace = CANCELLATION_SECONDS if handler.is_async else 0
+        session = topics[0].session
         join = pb.ConsumeJoin(
-            group=topic.session.qualify(group),
-            topics=[topic.name],
+            group=session.qualify(group),
+            topics=[topic.name for topic in topics],
             start=start_position(start),
             member=member,
             min_unacknowledged=max(2 * concurrency, max_records),
-            processing_timeout_ms=milliseconds(min(max_processing_time + grace, 86_400)),
+            processing_timeout_ms=milliseconds(
+                min(max_processing_time + BROKER_LIMIT_MARGIN_SECONDS, 86_400)
+            ),
             max_message_bytes=MAX_MESSAGE_BYTES,
             liveness=MUTUAL_LIVENESS,
+            count_attempts=True,
         )
-        super().__init__(topic, handler, join)
+        if len(topics) > 1 and join.start.HasField("offsets"):
+            raise invalid("start has offsets, but there are several topics; use a datetime instead")
+        super().__init__(topics, handler, join)
         self._mode = mode
         self._max_processing_time = max_processing_time
         self._max_records = max_records
+        self._attempts = attempts
         self._slots = asyncio.Semaphore(concurrency)
         self._delays = retry_delays(backoff, attempts)
-        self._dead_letters = DeadLetters(topic.session, dead_letter_topic or f"{group}-dead", join.group)
-        if self._dead_letters.topic.name == topic.name:
-            raise invalid(f"the dead-letter topic is {topic.name} itself; set another dead_letter_topic")
-        self._failures: dict[int, _Failure] = {}
-        self._suspects: dict[int, range] = {}
-        """The offsets that have failed together, and get a turn each to find the cause."""
+        self._dead_letters = DeadLetters(session, dead_letter_topic or f"{group}-dead", join.group)
+        if (name := self._dead_letters.topic.name) in self._topics:
+            raise invalid(f"the dead-letter topic is {name} itself; set another dead_letter_topic")
 
-    async def _take_turn(self, backlog: Backlog) -> None:
-        try:
-            failure = self._last_failure(backlog)
-            if failure and failure.is_final:
-                await self._store_dead_letter(backlog, failure)
-            else:
-                await self._process(backlog)
-        finally:
-            records, origins = backlog.end_turn()
-            if self._mode != "transactions" and not backlog.is_lost:
-                self._acknowledge(records, origins)
+    def _describe(self, argument: Record[Any] | list[Record[Any]]) -> Incoming:
+        if isinstance(argument, list):
+            return Incoming("batch", argument[0].topic, self._join.group, argument)
+        return Incoming("record", argument.topic, self._join.group, [argument])
 
-    def _last_failure(self, backlog: Backlog) -> _Failure | None:
-        first, failure = backlog.records[0], self._failures.get(backlog.partition)
-        is_current = failure and failure.offset_and_timestamp == (first.offset, first.timestamp_ms)
-        return failure if is_current else None
-
-    async def _store_dead_letter(self, backlog: Backlog, failure: _Failure) -> None:
-        [record] = backlog.begin(1)
-        with_position = partial(self._commit, backlog, 1) if self._mode == "transactions" else None
-        await self._dead_letters.store(record, failure.attempt, failure.error, with_position)
-        backlog.done = 1
-        del self._failures[backlog.partition]
-
-    async def _process(self, backlog: Backlog) -> None:
-        async with self._slots:
-            if not backlog.records:
+    async def _take_turn(self, partition: Partition) -> None:
+        backlog = partition.backlog
+        first = backlog.records[0]
+        failure, used = partition.failure_of(first), partition.used_attempts(first)
+        if used >= self._attempts or (failure and failure.is_final):
+            await self._store_dead_letter(partition, used, failure.error if failure else None)
+            return
+        is_single = first.suspect or used > 0 or first.offset in partition.singles
+        turn = _Turn(self._handler, used + 1, is_single=is_single)
+        async with self._slots, self._session.gate.enter(alone=first.suspect) as is_alone:
+            # The wait can be long enough for a pause, a recall or a new stream.
+            if not (backlog.records and backlog.records[0] is first and self._is_workable(partition)):
                 return
-            failure = self._last_failure(backlog)
-            is_suspect = backlog.records[0].offset in self._suspects.get(backlog.partition, ())
-            turn = _Turn(failure.attempt + 1 if failure else 1, is_single=is_suspect or failure is not None)
-            await self._run_handler(backlog, turn)
-        if backlog.done:
-            self._failures.pop(backlog.partition, None)
-        failed = backlog.records[backlog.done : backlog.begun]
-        if self._mode == "transactions" and backlog.done:
-            try:
-                await self._commit(backlog, backlog.done, turn.outputs)
-            except InvalidRequestError as error:
-                if not turn.outputs or error.name in TOPIC_OPTION_ERRORS:
-                    raise
-                failed, backlog.done = backlog.records[: backlog.done], 0
-                turn.error = UnrecoverableError(str(error))
-        if turn.error is not None and not backlog.is_lost:
-            self._note_failure(failed, turn.attempt, turn.error)
+            if is_alone:
+                await self._try_suspect(partition, turn)
+                return
+            done = await self._run_handler(partition, turn)
+        await self._conclude(partition, backlog, turn, done)
 
-    async def _run_handler(self, backlog: Backlog, turn: _Turn) -> None:
-        run = backlog.run = Run(self._handler)
-        running = run.start(self._call_handler(backlog, turn, run))
+    async def _try_suspect(self, partition: Partition, turn: _Turn) -> None:
+        """Runs a record between two confirmations of the broker, so that a crash is blamed on it alone."""
+        backlog = partition.backlog
+        record = backlog.hold_first()
+        self._report(partition, record, turn.attempt, "begun")
+        await self._changes.until(lambda: not partition.report or backlog.is_lost or self._is_stopping)
+        backlog.end_turn(0)
+        done = await self._run_handler(partition, turn) if not backlog.is_lost else 0
+        if not backlog.begun and not backlog.is_lost:
+            self._report(partition, record, turn.attempt, "postponed")  # The handler was not called.
+        await self._conclude(partition, backlog, turn, done)
+        self._flush()
+        await self._changes.until(
+            lambda: (
+                not (partition.report or self._unconfirmed()) or not self._is_accepted or self._is_stopping
+            )
+        )
+
+    async def _store_dead_letter(
+        self, partition: Partition, attempts: int, error: BaseException | None
+    ) -> None:
+        backlog = partition.backlog
+        record = backlog.hold_first()
+        with_position = partial(self._commit, partition, backlog, 1) if self._mode == "transactions" else None
+        await self._dead_letters.store(record, attempts, error, with_position)
+        self._end_turn(partition, backlog, 1)
+
+    async def _run_handler(self, partition: Partition, turn: _Turn) -> int:
+        """Returns the number of records that have succeeded."""
+        backlog = partition.backlog
+        backlog.visit = turn
+        limit = self._max_processing_time + TURN_SECONDS[self._mode]
         try:
-            if not await first_of(running, timeout=self._max_processing_time + TURN_SECONDS[self._mode]):
-                run.interrupt()
-                await first_of(running)
-                if turn.error is not None:
-                    timeout = TimeoutError(f"max_processing_time ({self._max_processing_time} s) has passed")
-                    timeout.__cause__, turn.error = turn.error, timeout
+            await self._supervise(turn, self._call_handler(partition, backlog, turn), limit, partition)
         except asyncio.CancelledError:
-            run.interrupt()
+            self._end_turn(partition, backlog, turn.done)
             raise
+        return turn.done
 
-    async def _call_handler(self, backlog: Backlog, turn: _Turn, run: Run) -> None:
+    async def _call_handler(self, partition: Partition, backlog: Backlog, turn: _Turn) -> None:
         """Runs in the handler's thread or loop."""
-        function, deserializer, attempt = self._handler.function, self._topic.deserializer, turn.attempt
+        function, deserializer = turn.function, self._topics[partition.topic].deserializer
         limit, seconds = (1, 0.0) if turn.is_single else (self._max_records, TURN_SECONDS[self._mode])
         end_at, output_bytes = time.monotonic() + seconds, 0
         transaction = None
         try:
-            while self._may_call_handler() and not self._is_paused(backlog.partition):
-                if not (messages := backlog.begin(limit)):
+            while self._may_call_handler() and not self._pauses.get(partition.number, self._pauses_all):
+                if not (messages := backlog.begin(turn, limit)):
                     break
                 if self._mode == "records":
-                    result = function(Record(messages[0], deserializer, attempt))
+                    result = function(Record(messages[0], deserializer, turn))
                 elif self._mode == "batches":
-                    result = function([Record(message, deserializer, attempt) for message in messages])
+                    result = function([Record(message, deserializer, turn) for message in messages])
                 else:
-                    result = function(
-                        Record(messages[0], deserializer, attempt), transaction := Transaction()
-                    )
+                    result = function(Record(messages[0], deserializer, turn), transaction := Transaction())
                 if result is not None:
-                    await run.resolve(result)
+                    await turn.run.resolve(result)
+                if turn.is_lost:
+                    break  # The handler may have returned early.
                 if transaction:
-                    outputs = transaction._end()
-                    turn.outputs += outputs
+                    turn.outputs.append(outputs := transaction._end())
                     output_bytes += sum(ENTRY_BYTES + record.ByteSize() for _, record in outputs)
-                backlog.done = backlog.begun
+                turn.done += len(messages)
                 if time.monotonic() >= end_at or output_bytes >= TURN_OUTPUT_BYTES:
                     break
         except BaseException as error:
             if not self._is_interruption(error):
                 turn.error = error
+        finally:
+            if transaction:
+                transaction._end()
 
-    def _note_failure(self, failed: Sequence[pb.ReceivedRecord], attempt: int, error: BaseException) -> None:
-        first = failed[0]
+    async def _conclude(self, partition: Partition, backlog: Backlog, turn: _Turn, done: int) -> None:
+        """Commits or acknowledges the records that have succeeded, and then deals with a failure."""
+        failed, error = backlog.begun_after(done), turn.error
+        if turn.has_timed_out:
+            error = TimeoutError(f"max_processing_time ({self._max_processing_time} s) has passed")
+            error.__cause__ = turn.error
+        if self._mode == "transactions" and done:
+            outputs = [output for each in turn.outputs[:done] for output in each]
+            try:
+                await self._commit(partition, backlog, done, outputs)
+            except InvalidRequestError as refusal:
+                if not outputs or refusal.name in TOPIC_OPTION_ERRORS:
+                    raise
+                failed, done, error = backlog.records[:done], 0, UnrecoverableError(str(refusal))
+        self._end_turn(partition, backlog, done)
+        if failed and error is not None and not backlog.is_lost:
+            self._note_failure(partition, failed, turn, error)
+
+    def _end_turn(self, partition: Partition, backlog: Backlog, done: int) -> None:
+        records, origins = backlog.end_turn(done)
+        if done and not backlog.is_lost:
+            partition.failure = None
+            if self._mode != "transactions":
+                self._acknowledge(records, origins)
+
+    def _note_failure(
+        self, partition: Partition, failed: Sequence[pb.ReceivedRecord], turn: _Turn, error: BaseException
+    ) -> None:
+        first, attempt = failed[0], turn.attempt
         if isinstance(error, Postpone):
-            self._back_off(first.partition, error.delay)
+            self._report(partition, first, attempt, "postponed", error.delay)
+            self._back_off(partition, error.delay)
             return
-        place = f"offset {first.offset} of partition {first.partition}"
+        place = f"offset {first.offset} of {partition}"
         if len(failed) > 1:
+            # No attempt is used, because it is unknown which record is to blame.
             log.warning(
                 "%s repeats %d records from %s singly", self._subject, len(failed), place, exc_info=error
             )
-            self._suspects[first.partition] = range(first.offset, failed[-1].offset + 1)
+            partition.singles = range(first.offset, failed[-1].offset + 1)
             return
         log.warning("%s: attempt %d has failed at %s", self._subject, attempt, place, exc_info=error)
-        is_final = attempt > len(self._delays) or isinstance(error, UnrecoverableError)
-        self._failures[first.partition] = _Failure(
-            (first.offset, first.timestamp_ms), attempt, error, is_final
-        )
+        is_final = attempt >= self._attempts or isinstance(error, UnrecoverableError)
+        partition.failure = Failure((first.offset, first.timestamp_ms), attempt, error, is_final)
+        delay = 0 if is_final else error.delay if isinstance(error, RetryAfter) else self._delays[attempt - 1]
+        self._report(partition, first, attempt, "timed_out" if turn.is_abandoned else "failed", delay)
         if not is_final:
-            delay = error.delay if isinstance(error, RetryAfter) else self._delays[attempt - 1]
-            self._back_off(first.partition, delay)
+            self._back_off(partition, delay)
 
-    async def _commit(self, backlog: Backlog, count: int, outputs: Sequence[Output]) -> None:
+    async def _commit(
+        self, partition: Partition, backlog: Backlog, count: int, outputs: Sequence[Output]
+    ) -> None:
         ids = [record.delivery_id for record in backlog.records[:count]]
         while True:
-            await self._changes.until(lambda: self._has_joined or self.error)
-            if backlog.is_lost or not self._has_joined:
+            await self._changes.until(lambda: self._is_accepted or self.error)
+            if backlog.is_lost or not self._is_accepted:
                 return
             consumed = pb.ConsumedRecords(resume_token=self._token, delivery_ids=ids)
             try:
@@ -236,8 +274,9 @@ class GroupWorker(GroupMember):
                 return
             except AbortedError as error:
                 # If the worker has resumed meanwhile, it may still own the records under its new token.
-                if self._has_joined and self._token == consumed.resume_token:
-                    self._start_over(backlog, error.name, error.message)
+                if self._is_accepted and self._token == consumed.resume_token:
+                    if not backlog.is_lost:
+                        self._start_over(partition, error.name, error.message)
                     return
 
 

@@ -84,6 +84,9 @@ class Run:
             return result
         if self._handler.is_async:
             return await self._cancellable(result)
+        return self.await_from_thread(result)
+
+    def await_from_thread(self, result: Awaitable[T]) -> T:
         loop = self._handler.require_loop()
         return asyncio.run_coroutine_threadsafe(self._cancellable(result), loop).result()
 

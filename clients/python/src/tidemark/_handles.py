@@ -2,17 +2,38 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Generic, TypeVar
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from ._session import CLOSE_SECONDS
+from ._errors import invalid
+from ._session import CLOSE_SECONDS, Session
 
 if TYPE_CHECKING:
     from ._producer import Batch, ProducerCore
     from ._queue import QueueCore
+    from ._status import WorkerStatus
     from ._topic import TopicCore
     from ._worker import WorkerCore
 
 T = TypeVar("T")
+
+
+class ClientHandle:
+    def __init__(self, session: Session) -> None:
+        self._session = session
+
+    def is_healthy(self) -> bool:
+        """Returns at once whether all workers are healthy, except those that the application has ended."""
+        return all(worker.status().is_healthy for worker in list(self._session.workers))
+
+    def _cores_of(self, topics: Sequence[TopicHandle[Any]]) -> list[TopicCore]:
+        given = topics if isinstance(topics, Sequence) else [None]
+        cores = [each._core for each in given if isinstance(each, TopicHandle)]
+        if not cores or len({core.name for core in cores if core.session is self._session}) != len(given):
+            raise invalid(
+                f"topics is {topics!r}; pass a list with different results of this client's `topic`"
+            )
+        return cores
 
 
 class TopicHandle(Generic[T]):
@@ -43,6 +64,10 @@ class WorkerHandle:
     def __init__(self, core: WorkerCore) -> None:
         self._core = core
         core.start()
+
+    def status(self) -> WorkerStatus:
+        """Returns the worker's state at once, without calling a broker."""
+        return self._core.status()
 
     def pause(self, *partitions: int) -> None:
         """Starts no more work from these partitions, or from all. A queue's worker pauses as a whole."""

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from concurrent.futures import Future
 from functools import cached_property
-from typing import TYPE_CHECKING, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Generic, Protocol, TypeVar, cast
 
+from ._data import Deserializer, Special, deserialize, serialize, to_json
 from ._errors import closed, invalid
 from ._handles import QueueHandle, TopicHandle
-from ._options import Headers, JobOptions
+from ._job_info import ChildJob
+from ._middleware import Sends
+from ._options import Headers, JobOptions, require_text
 from ._queue import QueueCore
-from ._records import clip, deserialize, from_headers, serialize, to_headers, to_json
+from ._records import clip, from_headers
 from ._topic import TopicCore
+from ._waiting import wait, wait_async
 from .v1 import queues_pb2 as pb
 
 if TYPE_CHECKING:
@@ -32,20 +36,29 @@ class JobTransaction:
         self._targets: dict[str, TopicCore | QueueCore] = {}
         self._has_ended = False
 
-    def add(self, queue: QueueHandle[T], data: T, **options: Unpack[JobOptions]) -> None:
-        """Adds a job without waiting. Raises ClosedError after the handler has returned."""
-        job = queue._core.new_job(data, **options)
-        self._completion.jobs.append(pb.FollowUpJob(queue=self._use(queue._core), job=job))
+    def add(self, queue: QueueHandle[T], data: T | None = None, **options: Unpack[JobOptions]) -> None:
+        """Adds a job without waiting. Raises ClosedError after the handler has returned or timed out."""
+        with Sends(queue._core.session.middleware) as sends:
+            job = queue._core.new_job(data, options, sends)
+            self._completion.jobs.append(pb.FollowUpJob(queue=self._use(queue._core), job=job))
 
     def send(
-        self, topic: TopicHandle[T], data: T | None, *, key: str | None = None, headers: Headers | None = None
+        self,
+        topic: TopicHandle[T],
+        data: T | Special,
+        *,
+        key: str | None = None,
+        headers: Headers | None = None,
     ) -> None:
-        """Adds a record without waiting. Raises ClosedError after the handler has returned."""
-        value = serialize(topic._core.serializer, data)
-        record = pb.FollowUpRecord(
-            topic=self._use(topic._core), key=key, value=value, headers=to_headers(headers)
-        )
-        self._completion.records.append(record)
+        """Adds a record without waiting. Raises ClosedError after the handler has returned or timed out."""
+        require_text("key", key)
+        with Sends(topic._core.session.middleware) as sends:
+            new = topic._core.new_record(data, {"key": key, "headers": headers}, sends)
+            value = new.value if new.HasField("value") else None
+            record = pb.FollowUpRecord(
+                topic=self._use(topic._core), key=key, value=value, headers=new.headers
+            )
+            self._completion.records.append(record)
 
     def _use(self, target: TopicCore | QueueCore) -> str:
         if self._has_ended:
@@ -54,15 +67,19 @@ class JobTransaction:
         return target.name
 
 
+class JobLink(Protocol):
+    """What a job needs from its worker. Any thread may use it."""
+
+    @property
+    def is_lost(self) -> bool: ...
+    def report(self, report: pb.JobReport) -> None: ...
+    def children(self, id: str) -> Future[list[ChildJob]]: ...
+
+
 class Job(Generic[T]):
     """One attempt of a job."""
 
-    def __init__(
-        self,
-        message: pb.DeliveredJob,
-        deserializer: Callable[[bytes], T],
-        report: Callable[[pb.JobReport], object],
-    ) -> None:
+    def __init__(self, message: pb.DeliveredJob, deserializer: Deserializer, link: JobLink) -> None:
         self.id = message.id
         self.key = message.key or None
         self.name = message.name or None
@@ -70,13 +87,16 @@ class Job(Generic[T]):
         self.attempt = message.attempt
         """The number of this attempt, starting at 1."""
         self.is_last_attempt = message.last_attempt
-        self.is_lost = False
-        """The job was cancelled, has timed out or was abandoned, so the handler's result will be ignored."""
         self.transaction = JobTransaction()
         self._message = message
         self._deserializer = deserializer
-        self._report = report
+        self._link = link
         self._log_lines = 0
+
+    @property
+    def is_lost(self) -> bool:
+        """The job was cancelled, has timed out or may have another worker, so its result will be ignored."""
+        return self._link.is_lost
 
     @cached_property
     def data(self) -> T:
@@ -93,17 +113,25 @@ class Job(Generic[T]):
 
     def progress(self, data: object) -> None:
         """Reports up to 4 KiB of JSON without waiting. Raises InvalidRequestError for other data."""
-        value = serialize(to_json, data) or b"null"
+        value = serialize(to_json, data) or b""
         if len(value) > MAX_PROGRESS_BYTES:
             raise invalid(f"the progress has {len(value)} bytes, above the maximum of {MAX_PROGRESS_BYTES}")
-        self._report(pb.JobReport(delivery_id=self._message.delivery_id, progress=value))
+        self._link.report(pb.JobReport(delivery_id=self._message.delivery_id, progress=value))
 
     def log(self, line: str) -> None:
         """Stores a line with the job, without waiting. An attempt keeps up to 1,000 lines."""
         self._log_lines += 1
         if self._log_lines <= MAX_LOG_LINES:
             logs = [clip(line, MAX_LOG_CHARACTERS)]
-            self._report(pb.JobReport(delivery_id=self._message.delivery_id, logs=logs))
+            self._link.report(pb.JobReport(delivery_id=self._message.delivery_id, logs=logs))
+
+    def children(self) -> list[ChildJob]:
+        """Returns the children of this job in the order of its flow, with their results."""
+        return wait(self._link.children(self.id))
+
+    async def children_async(self) -> list[ChildJob]:
+        """Works like `children`, for an `async` handler."""
+        return await wait_async(self._link.children(self.id))
 
     def __repr__(self) -> str:
         return f"Job(id={self.id!r}, attempt={self.attempt})"

@@ -8,6 +8,7 @@ from os import PathLike
 from typing import Any, Literal, TypedDict
 
 from ._errors import invalid
+from ._middleware import Middleware
 
 Headers = Mapping[str, str | bytes | None]
 Start = Literal["earliest", "latest"] | datetime | Mapping[int, int]
@@ -32,6 +33,8 @@ class ConnectOptions(TypedDict, total=False):
     send_timeout: float
     """How long a call keeps trying. The default is 120, for which topics remember record IDs."""
     transaction_prefix: str | None
+    middleware: Sequence[Middleware]
+    """It wraps every send and every call of a handler. The first one is the outermost."""
 
 
 class TopicOptions(TypedDict, total=False):
@@ -88,30 +91,43 @@ class GroupOptions(TypedDict, total=False):
     member: str
 
 
-class JobOptions(TypedDict, total=False):
-    id: str | None
+class CronOptions(TypedDict, total=False):
     key: str | None
     """Jobs with the same key run one after the other."""
-    name: str | None
     headers: Headers | None
     priority: int | None
     """From 0 to 9. Higher priorities run first, and the default is 4."""
-    delay: float | None
-    at: datetime | None
-    debounce: float | None
-    """The job is due after this time, and replaces the waiting job with its `id`."""
     attempts: int | None
     backoff: Backoff | None
     jitter: float | None
     timeout: float | None
-    """The time limit of each attempt."""
+    """The time limit of each attempt, which replaces the worker's `max_processing_time`."""
+
+
+class JobOptions(CronOptions, total=False):
+    id: str | None
+    name: str | None
+    delay: float | None
+    at: datetime | None
+    debounce: float | None
+    """The job is due after this time, and replaces the waiting job with its `id`."""
     revision: int | None
 
 
+def to_utf8(option: str, text: str) -> bytes:
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        raise invalid(f"{option} is {text!r:.100}, which has a lone surrogate; pass valid Unicode") from None
+
+
 def require_text(option: str, value: object) -> str | None:
-    if value is None or isinstance(value, str):
-        return value
-    raise invalid(f"{option} is {value!r}; pass a str")
+    if value is None:
+        return None
+    if not isinstance(value, str):
+        raise invalid(f"{option} is {value!r}; pass a str")
+    to_utf8(option, value)
+    return value
 
 
 def milliseconds(time: float | datetime | None) -> int | None:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from typing import Any
 
+from ._data import bytes_or_json, record_value
 from ._errors import (
     DeliveryError,
     FailedRecord,
@@ -25,7 +26,9 @@ from ._errors import (
     require_range,
     timed_out,
 )
-from ._records import Receipt, bytes_or_json, new_record, serialize, to_receipt
+from ._middleware import Sends
+from ._options import to_utf8
+from ._records import Receipt, new_record, to_receipt
 from ._runtime import Changes, first_of, runtime
 from ._session import CLEANUP_SECONDS
 from ._streams import BROKER_LIVENESS, Stream, StreamSeries
@@ -52,12 +55,21 @@ class Batch:
         """The receipts of all records, if a single write has stored them."""
         self.outcomes: dict[int, pb.RecordReceipt | TidemarkError] = {}
         """The outcomes by index in all other cases."""
+        self.sends: list[tuple[int, Sends]] = []
+        """The records whose middleware still waits for their outcome, by index."""
+
+    def outcome(self, index: int) -> Receipt | TidemarkError:
+        outcome = self.receipts[index] if self.receipts else self.outcomes[index]
+        return outcome if isinstance(outcome, TidemarkError) else to_receipt(outcome)
 
     def receipt(self, index: int) -> Receipt:
-        outcome = self.receipts[index] if self.receipts else self.outcomes[index]
-        if isinstance(outcome, TidemarkError):
+        if isinstance(outcome := self.outcome(index), TidemarkError):
             raise outcome
-        return to_receipt(outcome)
+        return outcome
+
+    def end_sends(self) -> None:
+        for index, sends in self.sends:
+            sends.end([self.outcome(index)])
 
 
 class Write:
@@ -83,6 +95,7 @@ class ProducerCore:
 
     def __init__(self, topic: TopicCore, buffer_bytes: int) -> None:
         self.session = topic.session
+        self._middleware = topic.session.middleware
         self._topic = topic
         self._buffer_bytes = require_range("buffer_bytes", buffer_bytes, 1, 2**40)
         self._subject = f"the producer of {topic.name}"
@@ -102,14 +115,28 @@ class ProducerCore:
         self._failures: list[FailedRecord] = []
         self._failed_count = self._failed_bytes = 0
 
-    def append(self, data: object, key: str | bytes | None, options: Any) -> tuple[Batch, int] | None:
+    def _append_through_middleware(self, data: object, key: Any, options: Any) -> tuple[Batch, int] | None:
+        # The middleware must see each record once, so the buffer is checked before it and not again.
+        if self._used_bytes >= self._buffer_bytes and not self._is_closed:
+            return None
+        with Sends(self._middleware) as sends:
+            changed = dict(sends.begin("record", self._topic.name, data, {"key": key, **options}))
+            return self.append(data, changed.pop("key"), changed, sends)
+
+    def append(
+        self, data: object, key: str | bytes | None, options: Any, sends: Sends | None = None
+    ) -> tuple[Batch, int] | None:
         """Returns the batch and index of the added record, or None if the buffer is full."""
+        if self._middleware and not sends:
+            return self._append_through_middleware(data, key, options)
         if runtime.is_forked:
             runtime.check_process()
         serializer = self._topic.serializer
-        value = data if type(data) is bytes and serializer is bytes_or_json else serialize(serializer, data)
+        value = (
+            data if type(data) is bytes and serializer is bytes_or_json else record_value(serializer, data)
+        )
         if isinstance(key, str):
-            key = key.encode()
+            key = key.encode() if key.isascii() else to_utf8("key", key)
         # Anything unusual is validated first, because a failed `add` would leave an empty record behind.
         if options or type(value) is not bytes or not (key is None or type(key) is bytes):
             record = new_record(value, key, **options)
@@ -119,7 +146,7 @@ class ProducerCore:
         with self._lock:
             if self._is_closed:
                 raise closed("producer")
-            if self._used_bytes >= self._buffer_bytes:
+            if self._used_bytes >= self._buffer_bytes and not sends:
                 return None
             write = self._open
             if write is None or write.batch.size + size > BATCH_BYTES:
@@ -131,6 +158,9 @@ class ProducerCore:
                 records.add(key=key, value=value)
             else:
                 records.append(record)
+            if sends:
+                batch.sends.append((len(records) - 1, later := Sends(())))
+                later.adopt(sends)
             return batch, len(records) - 1
 
     def _open_batch(self) -> Write:
@@ -176,7 +206,7 @@ class ProducerCore:
     def _settled_so_far(self) -> Callable[[], bool]:
         with self._lock:
             batches = list(self._unsettled)
-        return lambda: all(batch.is_settled for batch in batches)
+        return lambda: all(batch.is_settled and not batch.sends for batch in batches)
 
     async def _require(self, condition: Callable[[], bool], consequence: str) -> None:
         self._send_queued()
@@ -334,11 +364,19 @@ class ProducerCore:
 
     def _settle(self, batch: Batch) -> None:
         if not batch.is_settled and (batch.receipts or len(batch.outcomes) == batch.count):
-            with self._lock:
-                batch.is_settled = True
-                self._unsettled.remove(batch)
-                self._used_bytes -= batch.size
-            self._changes.notify()
+            batch.is_settled = True
+            if batch.sends:
+                ending = asyncio.wrap_future(runtime.in_thread(batch.end_sends))
+                ending.add_done_callback(lambda _: self._retire(batch))
+            else:
+                self._retire(batch)
+
+    def _retire(self, batch: Batch) -> None:
+        with self._lock:
+            batch.sends = []
+            self._unsettled.remove(batch)
+            self._used_bytes -= batch.size
+        self._changes.notify()
 
     def _report_failures(self) -> None:
         if self._failures:

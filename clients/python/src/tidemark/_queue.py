@@ -3,34 +3,25 @@
 from __future__ import annotations
 
 import asyncio
-import json
+import contextlib
 import time
-import uuid
-from collections.abc import Callable
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
-from dataclasses import dataclass
-from datetime import datetime
 from typing import Any
 
-from ._calls import Repeat
-from ._errors import JobFailedError, TidemarkError, WaitTimeoutError, invalid, network_error
-from ._options import Backoff, Headers, Serializer, backoff_fields, milliseconds, require_text
-from ._records import bytes_or_json, serialize, to_headers
+from ._adds import Outcome
+from ._data import Deserializer, bytes_or_json, job_value
+from ._errors import JobFailedError, NotFoundError, TidemarkError, WaitTimeoutError, invalid, network_error
+from ._middleware import Sends
+from ._new_jobs import AddedJob, AddJobsError, Flow, NewJob, job_message
+from ._options import Backoff, Serializer, backoff_fields, milliseconds
 from ._session import Session
 from ._streams import BROKER_LIVENESS, StreamSeries
+from ._typed_json import choose_deserializer
 from .v1 import admin_pb2 as admin
 from .v1 import queues_pb2 as pb
 
 _IMPORTED_AT = time.monotonic()
-
-
-@dataclass(frozen=True)
-class AddedJob:
-    """The outcome of adding a job."""
-
-    id: str
-    is_duplicate: bool
-    """The given `id` was taken, by an earlier call or an earlier attempt of this call."""
 
 
 class QueueCore:
@@ -40,8 +31,9 @@ class QueueCore:
         self,
         session: Session,
         name: str,
-        deserializer: Callable[[bytes], Any],
         *,
+        type: Any = None,
+        deserializer: Deserializer | None = None,
         attempts: int | None = None,
         backoff: Backoff | None = None,
         jitter: float | None = None,
@@ -53,8 +45,8 @@ class QueueCore:
     ) -> None:
         self.session = session
         self.name = session.qualify(name)
-        self.deserializer = deserializer
-        self._serializer = serializer
+        self.deserializer = choose_deserializer(type, deserializer)
+        self.serializer = serializer
         initial_ms, delays_ms = backoff_fields(backoff)
         options = admin.QueueOptions(
             attempts=attempts,
@@ -86,62 +78,47 @@ class QueueCore:
     def forget(self) -> None:
         self.session.forget_declaration(self._declaration)
 
-    def new_job(
-        self,
-        data: object,
-        *,
-        id: str | None = None,
-        key: str | None = None,
-        name: str | None = None,
-        headers: Headers | None = None,
-        priority: int | None = None,
-        delay: float | None = None,
-        at: datetime | None = None,
-        debounce: float | None = None,
-        attempts: int | None = None,
-        backoff: Backoff | None = None,
-        jitter: float | None = None,
-        timeout: float | None = None,
-        revision: int | None = None,
-    ) -> pb.NewJob:
-        if sum(each is not None for each in (delay, at, debounce)) > 1:
-            raise invalid("several of delay, at and debounce are set; set only one")
-        if not id and (debounce is not None or revision):
-            raise invalid("debounce and revision need an id, which names the job to replace")
-        backoff_ms, backoff_delays_ms = backoff_fields(backoff)
-        return pb.NewJob(
-            data=serialize(self._serializer, data) if data is not None else b"null",
-            id=require_text("id", id),
-            key=require_text("key", key),
-            name=require_text("name", name),
-            headers=to_headers(headers),
-            priority=priority,
-            delay_ms=milliseconds(delay),
-            deliver_at_ms=milliseconds(at),
-            debounce_ms=milliseconds(debounce),
-            attempts=attempts,
-            backoff_ms=backoff_ms,
-            backoff_delays_ms=backoff_delays_ms,
-            jitter=jitter,
-            timeout_ms=milliseconds(timeout),
-            revision=revision,
-        )
+    def new_job(self, data: object, options: Mapping[str, Any], sends: Sends) -> pb.NewJob:
+        options = sends.begin("job", self.name, data, options)
+        return job_message(job_value(self.serializer, data), **options)
 
-    def add(self, data: object, **options: Any) -> Future[AddedJob]:
-        return self.session.submit_write(self._store(self.new_job(data, **options)))
+    def recurring_job(self, data: object, options: Mapping[str, Any]) -> pb.NewJob:
+        """The middleware does not see it, or every run would continue the trace that has created it."""
+        return self.new_job(data, options, Sends(()))
 
-    async def _store(self, job: pb.NewJob) -> AddedJob:
-        deadline = self.session.deadline()
-        if not job.id:
-            job.retry_id = uuid.uuid4().hex
-        # A late copy of a debounced job could replace newer data.
-        repeat: Repeat = "in turn" if job.HasField("debounce_ms") else "hedged"
+    @contextlib.contextmanager
+    def adding(self, data: object, options: Mapping[str, Any]) -> Iterator[Future[AddedJob]]:
+        """Starts an add. The block waits for it, so that the middleware ends in the caller's thread."""
+        with Sends(self.session.middleware) as sends:
+            future = self.session.submit_write(self._add(self.new_job(data, options, sends)))
+            yield future
+            sends.end([future.result()])
+
+    async def _add(self, job: pb.NewJob) -> AddedJob:
         await self.ensure()
-        request = pb.AddJobsRequest(queue=self.name, jobs=[job])
-        [result] = (await self.session.call(request, pb.AddJobsResponse, deadline, repeat)).results
-        return AddedJob(result.id, result.duplicate)
+        return await self.session.adds.add(self.name, job)
 
-    async def wait(self, id: str, timeout: float | None) -> Any:
+    @contextlib.contextmanager
+    def adding_many(self, jobs: Iterable[object]) -> Iterator[Future[list[AddedJob]]]:
+        """Works like `adding`."""
+        if isinstance(jobs, (str, bytes, Mapping)):
+            raise invalid(f"jobs is a {type(jobs).__name__}; pass a list with the data of each job")
+        with Sends(self.session.middleware) as sends:
+            given = [job if isinstance(job, NewJob) else NewJob(job) for job in jobs]
+            messages = [self.new_job(job.data, job.options, sends) for job in given]
+            future = self.session.submit_write(self._add_many(messages))
+            try:
+                yield future
+            except AddJobsError as error:
+                sends.end(error.results)
+                raise
+            sends.end(future.result())
+
+    async def _add_many(self, jobs: Sequence[pb.NewJob]) -> list[AddedJob]:
+        await self.ensure()
+        return _require_all(await self.session.adds.add_many(self.name, jobs))
+
+    async def wait(self, id: str, timeout: float | None) -> bytes:
         series = StreamSeries(self.session.connections, pb.WaitForJobResponse, f"the wait for the job {id}")
         try:
             event = await asyncio.wait_for(self._final_event(id, series), timeout)
@@ -151,7 +128,7 @@ class QueueCore:
             text = f"the job {id} has not ended within {timeout} s, and may still run"
             raise WaitTimeoutError("REQUEST_TIMED_OUT", text) from None
         if event.type == pb.QUEUE_JOB_EVENT_TYPE_COMPLETED:
-            return json.loads(event.result or b"null")
+            return event.result or b"null"
         state = "dead" if event.type == pb.QUEUE_JOB_EVENT_TYPE_DEAD else "cancelled"
         raise JobFailedError(
             f"JOB_{state.upper()}", f"the job {id} is {state}: {event.error or event.reason}"
@@ -168,3 +145,47 @@ class QueueCore:
                     raise network_error("the stream has ended early")
             except TidemarkError as error:
                 await series.back_off(error)
+
+
+def _require_all(outcomes: list[Outcome]) -> list[AddedJob]:
+    if errors := [each for each in outcomes if isinstance(each, TidemarkError)]:
+        text = f"{len(errors)} of {len(outcomes)} jobs have failed: {errors[0].message}"
+        error = AddJobsError(errors[0].name, text)
+        error.results = outcomes
+        raise error
+    return [each for each in outcomes if isinstance(each, AddedJob)]
+
+
+@contextlib.contextmanager
+def adding_flow(session: Session, root: Flow) -> Iterator[Future[AddedJob]]:
+    """Works like `QueueCore.adding`."""
+    request = pb.AddFlowRequest()
+    queues: dict[str, QueueCore] = {}
+
+    async def store() -> AddedJob:
+        for queue in queues.values():
+            await queue.ensure()
+        try:
+            return await session.adds.add_flow(request)
+        except NotFoundError:
+            # Unlike AddJobs, AddFlow does not create a missing queue.
+            for queue in queues.values():
+                await queue.create()
+        return await session.adds.add_flow(request)
+
+    with Sends(session.middleware) as sends:
+        # The list grows during the loop, so each parent comes before its children.
+        flows = [(root, 0)]
+        for index, (flow, parent) in enumerate(flows):
+            queue = queues[flow.queue._core.name] = flow.queue._core
+            request.jobs.add(
+                queue=queue.name,
+                job=queue.new_job(flow.data, flow.options, sends),
+                parent=parent,
+                optional=flow.optional,
+                fail_parent_on_failure=flow.fail_parent_on_failure,
+            )
+            flows += [(child, index) for child in flow.children]
+        future = session.submit_write(store())
+        yield future
+        sends.end([future.result()])

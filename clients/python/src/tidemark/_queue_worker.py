@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import re
+import time
 import traceback
-from dataclasses import dataclass
+from concurrent.futures import Future
 from typing import Any
 
 from ._connections import MAX_MESSAGE_BYTES
+from ._data import serialize, to_json
 from ._errors import (
     NotFoundError,
     Postpone,
@@ -18,13 +21,17 @@ from ._errors import (
     log,
     require_range,
 )
-from ._handlers import Handler, Run, describe
+from ._handlers import Handler, describe
 from ._job import Job
+from ._job_calls import JobCalls
+from ._job_info import ChildJob
+from ._middleware import Incoming
 from ._options import milliseconds
 from ._queue import QueueCore
-from ._records import clip, serialize, to_json
+from ._records import clip
 from ._runtime import runtime
 from ._streams import MUTUAL_LIVENESS
+from ._visit import Visit
 from ._worker import WorkerCore
 from .v1 import queues_pb2 as pb
 
@@ -35,13 +42,27 @@ MAX_FOLLOW_UPS = 10_000
 MAX_FOLLOW_UP_HEADERS = 50_000
 MAX_STACK_CHARACTERS = 5461
 REPORT_SECONDS = 0.1
+# A broker of version 0.1.0 does not say how long it holds jobs. This is half of its default lock duration.
+DEFAULT_HOLD_SECONDS = 15.0
+WATCH_SECONDS = 0.25
+_SECONDS_PER_UNIT = {b"": 0.001, b"ms": 0.001, b"s": 1, b"m": 60, b"h": 3600, b"d": 86_400}
 
 
-@dataclass
-class _Attempt:
-    job: Job[Any]
-    run: Run
-    outcome: pb.JobResult | None = None
+class _Attempt(Visit):
+    """The visit for one job. It is also the job's link to the worker."""
+
+    def __init__(self, worker: QueueWorker, id: str) -> None:
+        super().__init__(worker._handler)
+        self.id = id
+        self.has_begun = False
+        self.outcome: pb.JobResult | None = None
+        self._worker = worker
+
+    def report(self, report: pb.JobReport) -> None:
+        runtime.loop.call_soon_threadsafe(self._worker._on_report, report)
+
+    def children(self, id: str) -> Future[list[ChildJob]]:
+        return self._worker._session.submit(JobCalls(self._worker._queue).children(id))
 
 
 class QueueWorker(WorkerCore):
@@ -53,7 +74,11 @@ class QueueWorker(WorkerCore):
         require_range("max_processing_time", max_processing_time, 0.001, 7 * 86_400)
         self._queue = queue
         self._concurrency = concurrency
-        self._max_processing_ms = milliseconds(max_processing_time)
+        self._max_processing_time = max_processing_time
+        self._hold_seconds = DEFAULT_HOLD_SECONDS
+        self._last_held_at = 0.0
+        """When the last accepted stream that has broken had its last message."""
+        self._watch_timer: asyncio.TimerHandle | None = None
         self._is_paused = False
         self._attempts: dict[bytes, _Attempt] = {}
         self._results: dict[bytes, pb.JobResult] = {}
@@ -64,12 +89,12 @@ class QueueWorker(WorkerCore):
         if partitions:
             raise invalid("the worker of a queue cannot pause single partitions; name none")
         self._is_paused = is_paused
-        runtime.loop.call_soon_threadsafe(self._send_slots)
+        runtime.loop.call_soon_threadsafe(self._apply_pauses)
 
     def _slots(self) -> int:
-        return 0 if self._is_stopping or self._is_paused else self._concurrency
+        return 0 if self._is_stopping or self._is_paused or self._is_clogged else self._concurrency
 
-    def _send_slots(self) -> None:
+    def _apply_pauses(self) -> None:
         self._send(pb.WorkerUpdate(slots=self._slots()))
 
     def _send(self, update: pb.WorkerUpdate) -> None:
@@ -84,11 +109,15 @@ class QueueWorker(WorkerCore):
             self._queue.forget()  # The broker would create it again without its options.
         super()._fail(error)
 
+    def _describe(self, job: Job[Any]) -> Incoming:
+        return Incoming("job", self._queue.name, None, [job])
+
     def _on_break(self) -> None:
+        self._last_held_at = self._held_at()
         self._unsent = list(self._results.values())
 
     def _on_stop(self) -> None:
-        self._send_slots()
+        self._apply_pauses()
 
     def _unconfirmed(self) -> int:
         return len(self._results)
@@ -101,7 +130,7 @@ class QueueWorker(WorkerCore):
         start = pb.WorkerStart(
             queue=self._queue.name,
             slots=self._slots(),
-            max_processing_ms=self._max_processing_ms,
+            max_processing_ms=milliseconds(self._max_processing_time),
             max_message_bytes=MAX_MESSAGE_BYTES,
             liveness=MUTUAL_LIVENESS,
             resume=resume if self._token else None,
@@ -111,13 +140,12 @@ class QueueWorker(WorkerCore):
     def _on_response(self, response: pb.ProcessJobsResponse) -> None:
         match response.WhichOneof("kind"):
             case "started":
-                self._token = response.started.resume_token
+                self._token, self._is_accepted = response.started.resume_token, True
+                self._hold_seconds = response.started.hold_ms / 1000 or DEFAULT_HOLD_SECONDS
             case "job" if not self._is_leaving:
-                attempt = _Attempt(
-                    Job(response.job, self._queue.deserializer, self._report), Run(self._handler)
-                )
-                self._attempts[response.job.delivery_id] = attempt
-                self._spawn(self._process(response.job.delivery_id, attempt))
+                attempt = self._attempts[response.job.delivery_id] = _Attempt(self, response.job.id)
+                self._spawn(self._process(response.job, attempt))
+                self._watch_timer = self._watch_timer or runtime.loop.call_later(WATCH_SECONDS, self._watch)
             case "confirmed":
                 for result in response.confirmed.results:
                     self._results.pop(result.delivery_id, None)
@@ -126,47 +154,67 @@ class QueueWorker(WorkerCore):
                     if result.duplicate_jobs:
                         log.warning("%s: follow-up jobs with taken IDs were dropped", self._subject)
             case "lost" if lost := self._attempts.get(response.lost.delivery_id):
-                log.warning("%s has lost %r: %s", self._subject, lost.job, response.lost.reason)
-                self._interrupt(lost)
+                self._lose(lost, response.lost.reason)
             case "warning":
                 log.warning("%s: %s: %s", self._subject, response.warning.name, response.warning.message)
 
-    def _interrupt(self, attempt: _Attempt) -> None:
-        attempt.job.is_lost = True
-        attempt.run.interrupt()
+    def _lose(self, attempt: _Attempt, reason: str) -> None:
+        if not attempt.is_lost:
+            log.warning("%s has lost the job %s: %s", self._subject, attempt.id, reason)
+            attempt.interrupt()
 
-    async def _process(self, delivery_id: bytes, attempt: _Attempt) -> None:
+    def _held_at(self) -> float:
+        """The heartbeats of a broker that has not accepted the worker yet renew no lock."""
+        return self._series.heard_at if self._is_accepted else self._last_held_at
+
+    def _watch(self, was_silent: bool = False) -> None:
+        """Stops the handlers of a worker that is cut off, before other workers can get their jobs.
+
+        Silence must be seen twice, because a process that was paused has not read its messages yet.
+        """
+        silence = time.monotonic() - self._held_at()
+        is_silent = silence >= max(self._hold_seconds - 3 * WATCH_SECONDS, self._hold_seconds / 2)
+        if is_silent and was_silent:
+            for attempt in self._attempts.values():
+                self._lose(attempt, f"no broker has renewed its lock for {silence:.1f} s")
+        self._watch_timer = (
+            runtime.loop.call_later(WATCH_SECONDS, self._watch, is_silent) if self._attempts else None
+        )
+
+    async def _process(self, message: pb.DeliveredJob, attempt: _Attempt) -> None:
+        job: Job[Any] = Job(message, self._queue.deserializer, attempt)
+        limit = _own_time_limit(message) or self._max_processing_time
         result = pb.JobResult(released=pb.ReleaseJob())
         try:
-            await asyncio.wait([attempt.run.start(self._call_handler(attempt))])
-            if attempt.outcome and not attempt.job.is_lost:
+            await self._supervise(attempt, self._call_handler(job, attempt), limit, job)
+            if attempt.has_timed_out and attempt.has_begun:
+                result = self._failure(job, TimeoutError(f"the time limit of {limit:g} s has passed"))
+            elif attempt.outcome and not attempt.is_lost:
                 if attempt.outcome.HasField("completed"):
-                    for target in attempt.job.transaction._targets.values():
+                    for target in job.transaction._targets.values():
                         await target.ensure()
                 result = attempt.outcome
         except TidemarkError as error:
-            result = self._failure(attempt.job, error)
-        except asyncio.CancelledError:
-            self._interrupt(attempt)
-            raise
+            result = self._failure(job, error)
         finally:
-            del self._attempts[delivery_id]
-            result.delivery_id = delivery_id
-            self._results[delivery_id] = result
+            job.transaction._has_ended = True
+            del self._attempts[message.delivery_id]
+            result.delivery_id = message.delivery_id
+            self._results[message.delivery_id] = result
             if not self._unsent:
                 runtime.loop.call_soon(self._flush)
             self._unsent.append(result)
 
-    async def _call_handler(self, attempt: _Attempt) -> None:
+    async def _call_handler(self, job: Job[Any], attempt: _Attempt) -> None:
         """Runs in the handler's thread or loop. A job that gets no outcome is released."""
-        job = attempt.job
         try:
-            if self._may_call_handler() and not self._is_paused and not job.is_lost:
-                attempt.outcome = _completion(job, await attempt.run.resolve(self._handler.function(job)))
+            if self._may_call_handler() and not self._is_paused and not attempt.is_lost:
+                attempt.has_begun = True
+                attempt.outcome = _completion(job, await attempt.run.resolve(attempt.function(job)))
         except Postpone as postpone:
             attempt.outcome = pb.JobResult(released=pb.ReleaseJob(delay_ms=milliseconds(postpone.delay)))
         except BaseException as error:
-            if not self._is_interruption(error) and not job.is_lost:
+            if not self._is_interruption(error) and not attempt.is_lost:
                 attempt.outcome = self._failure(job, error)
         finally:
             job.transaction._has_ended = True
@@ -184,9 +232,6 @@ class QueueWorker(WorkerCore):
         if isinstance(error, UnrecoverableError):
             failed.unrecoverable = True
         return pb.JobResult(failed=failed)
-
-    def _report(self, report: pb.JobReport) -> None:
-        runtime.loop.call_soon_threadsafe(self._on_report, report)
 
     def _on_report(self, report: pb.JobReport) -> None:
         if report.delivery_id in self._attempts:
@@ -213,11 +258,21 @@ class QueueWorker(WorkerCore):
         self._reports, self._unsent = {}, []
 
 
+def _own_time_limit(job: pb.DeliveredJob) -> float | None:
+    """Returns the job's own `timeout`, which replaces the worker's limit even if it is longer."""
+    for header in job.headers:
+        if header.key == "tidemark.job.timeout" and (
+            found := re.fullmatch(rb"(\d+)(ms|[smhd]|)", header.value)
+        ):
+            return int(found[1]) * _SECONDS_PER_UNIT[found[2]]
+    return None
+
+
 def _completion(job: Job[Any], value: object) -> pb.JobResult:
     """Builds a result that cannot end the stream. Another attempt would only repeat the job's effects."""
     completion = job.transaction._completion
     try:
-        completion.value = serialize(to_json, value) or b""
+        completion.value = b"" if value is None else serialize(to_json, value) or b""
     except TidemarkError as error:
         raise UnrecoverableError(f"the result is not JSON: {error.__cause__}") from error
     size, (count, headers) = completion.ByteSize(), _count_entries(completion)

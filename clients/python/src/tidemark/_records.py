@@ -2,55 +2,30 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import asdict, dataclass, is_dataclass
-from datetime import datetime, timezone
-from typing import Any, Generic, TypeVar
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta, timezone
+from typing import Any, Generic, Protocol, TypeVar
 
-from ._errors import InvalidRequestError, UnrecoverableError, invalid
-from ._options import Headers, Serializer, Start, milliseconds
+from ._data import Deserializer, deserialize
+from ._errors import invalid
+from ._options import Headers, Start, milliseconds, require_text, to_utf8
 from .v1 import records_pb2 as pb
 from .v1.types_pb2 import Header
 
 T = TypeVar("T")
 
-
-def _plain(data: Any) -> Any:
-    """Converts dataclasses and Pydantic's models, which handlers often return."""
-    if hasattr(data, "model_dump"):
-        return data.model_dump(mode="json")
-    if is_dataclass(data) and not isinstance(data, type):
-        return asdict(data)
-    raise TypeError(f"a {type(data).__name__} has no JSON form; convert it to a dict, list, str or number")
-
-
-to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=_plain).encode
 _UNREAD: Any = object()
+_EPOCH = datetime.fromtimestamp(0, timezone.utc)
 
 
-def bytes_or_json(data: object) -> bytes | str:
-    return bytes(data) if isinstance(data, (bytes, bytearray, memoryview)) else to_json(data)
-
-
-def serialize(serializer: Serializer, data: object) -> bytes | None:
-    try:
-        value = None if data is None else serializer(data)
-        return value.encode() if isinstance(value, str) else value
-    except Exception as error:
-        raise InvalidRequestError("INVALID_RECORD", f"the data cannot be serialized: {error}") from error
-
-
-def deserialize(deserializer: Callable[[bytes], Any], value: bytes | None) -> Any:
-    try:
-        return None if value is None else deserializer(value)
-    except Exception as error:
-        raise UnrecoverableError(f"the value cannot be deserialized: {error}") from error
+def to_datetime(timestamp_ms: int) -> datetime:
+    return _EPOCH + timedelta(milliseconds=timestamp_ms)
 
 
 def to_bytes(option: str, value: object) -> bytes | None:
     if isinstance(value, str):
-        return value.encode()
+        return to_utf8(option, value)
     if value is None or isinstance(value, bytes):
         return value
     raise invalid(f"{option} is {value!r}; pass a str or bytes")
@@ -63,7 +38,8 @@ def clip(text: str, characters: int) -> str:
 
 def to_headers(headers: Headers | None) -> list[Header]:
     return [
-        Header(key=key, value=to_bytes(f"the header {key}", value)) for key, value in (headers or {}).items()
+        Header(key=require_text("the name of a header", key), value=to_bytes(f"the header {key}", value))
+        for key, value in (headers or {}).items()
     ]
 
 
@@ -126,19 +102,38 @@ def to_receipt(receipt: pb.RecordReceipt) -> Receipt:
     return Receipt(receipt.partition, receipt.offset if receipt.offset >= 0 else None, receipt.duplicate)
 
 
+class Attempt(Protocol):
+    """What a record or job knows about the call of its handler."""
+
+    @property
+    def attempt(self) -> int: ...
+    @property
+    def is_lost(self) -> bool: ...
+
+
+@dataclass(frozen=True)
+class FixedAttempt:
+    """The attempt of a record or job that has no worker."""
+
+    attempt: int = 1
+    is_lost: bool = False
+
+
+_FIRST_ATTEMPT = FixedAttempt()
+
+
 class Record(Generic[T]):
     """A stored record. Its fields are decoded when they are used."""
 
-    __slots__ = ("_data", "_deserializer", "_message", "attempt")
+    __slots__ = ("_attempt", "_data", "_deserializer", "_message")
 
     def __init__(
-        self, message: pb.ReceivedRecord, deserializer: Callable[[bytes], T], attempt: int = 1
+        self, message: pb.ReceivedRecord, deserializer: Deserializer, attempt: Attempt = _FIRST_ATTEMPT
     ) -> None:
         self._message = message
         self._deserializer = deserializer
         self._data: T = _UNREAD
-        self.attempt = attempt
-        """The number of this attempt in this worker, starting at 1."""
+        self._attempt = attempt
 
     @property
     def data(self) -> T:
@@ -146,6 +141,21 @@ class Record(Generic[T]):
         if self._data is _UNREAD:
             self._data = deserialize(self._deserializer, self.value)
         return self._data
+
+    @property
+    def is_tombstone(self) -> bool:
+        """The record has no value, so it deletes its key. JSON's null is a value."""
+        return not self._message.HasField("value") and not self._message.omitted_bytes
+
+    @property
+    def attempt(self) -> int:
+        """The number of this attempt among all members of the group, starting at 1."""
+        return self._attempt.attempt
+
+    @property
+    def is_lost(self) -> bool:
+        """The time limit has passed or the partition has moved, so the handler should stop."""
+        return self._attempt.is_lost
 
     @property
     def value(self) -> bytes | None:
@@ -180,7 +190,7 @@ class Record(Generic[T]):
 
     @property
     def timestamp(self) -> datetime:
-        return datetime.fromtimestamp(self._message.timestamp_ms / 1000, timezone.utc)
+        return to_datetime(self._message.timestamp_ms)
 
     def __repr__(self) -> str:
         return f"Record(topic={self.topic!r}, partition={self.partition}, offset={self.offset})"

@@ -15,9 +15,12 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from google.protobuf.message import Message
 
+from ._adds import Adds
 from ._calls import Call, Repeat
 from ._connections import Connections
 from ._errors import closed, log, require_range
+from ._gate import Gate
+from ._middleware import Middleware, require_middleware
 from ._runtime import Changes, first_of, runtime
 from ._security import Security
 from .v1.admin_pb2 import ListTopicsRequest, ListTopicsResponse
@@ -49,6 +52,7 @@ class Session:
         namespace: str | None = None,
         send_timeout: float = 120,
         transaction_prefix: str | None = None,
+        middleware: Sequence[Middleware] = (),
         **security: Any,
     ) -> None:
         if brokers is None:
@@ -66,6 +70,9 @@ class Session:
         self.writer_slots = asyncio.Semaphore(MAX_TRANSACTION_WRITERS)
         self.workers: set[WorkerCore] = set()
         """The workers that run, or whose failure the application has not seen."""
+        self.gate = Gate()
+        self.adds = Adds(self)
+        self.middleware = require_middleware(middleware)
         self.producers: set[ProducerCore] = set()
         self.changes = Changes()
         self.wait_slots = asyncio.Semaphore(MAX_WAITS)

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import queue
 import threading
+import time
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any, Generic, TypeVar
@@ -125,13 +126,15 @@ class Stream(Generic[R]):
         self._loop.call_soon_threadsafe(self._on_response, end)
 
     def _on_response(self, response: R | TidemarkError | None) -> None:
-        self._on_heartbeat()
+        self._on_heartbeat(is_from_broker=isinstance(response, Message))
         self._responses.append(response)
         self._arrived.set()
 
-    def _on_heartbeat(self) -> None:
+    def _on_heartbeat(self, is_from_broker: bool = True) -> None:
         self._silent_ticks = 0
         self._series.has_answered |= not self._is_cancelled
+        if is_from_broker and not self._is_cancelled:
+            self._series.heard_at = time.monotonic()
 
     def _tick(self) -> None:
         self._silent_ticks = 0 if self._responses else self._silent_ticks + 1
@@ -150,6 +153,8 @@ class StreamSeries(Generic[R]):
         self.current: Stream[R] | None = None
         self.has_answered = False
         """Whether a broker has responded on the latest stream, and that stream has not failed."""
+        self.heard_at = 0.0
+        """When the last response or heartbeat has arrived."""
         self.connections = connections
         self.retries = Retries(connections, subject)
         self._patience_ticks = SILENT_TICKS

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import uuid
-from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from typing import Any, Literal, TypeVar
 
 from ._connections import MAX_MESSAGE_BYTES
+from ._data import Deserializer, bytes_or_json, record_value
 from ._errors import (
     ConflictError,
     NotFoundError,
@@ -19,10 +20,12 @@ from ._errors import (
     log,
     network_error,
 )
+from ._middleware import Sends
 from ._options import Serializer, Start, require_text
-from ._records import Receipt, bytes_or_json, new_record, serialize, start_position, to_receipt
+from ._records import Receipt, new_record, start_position, to_receipt
 from ._session import Session
 from ._streams import BROKER_LIVENESS, StreamSeries
+from ._typed_json import choose_deserializer
 from .v1 import admin_pb2 as admin
 from .v1 import records_pb2 as pb
 from .v1.types_pb2 import ACKS_ALL, ACKS_LEADER, ACKS_NONE
@@ -39,8 +42,9 @@ class TopicCore:
         self,
         session: Session,
         name: str,
-        deserializer: Callable[[bytes], Any],
         *,
+        type: Any = None,
+        deserializer: Deserializer | None = None,
         acks: Literal["all", 0, 1] = "all",
         partitions: int = 0,
         replication_factor: int = 0,
@@ -53,7 +57,7 @@ class TopicCore:
         self.name = session.qualify(name)
         self.acks = _ACKS[acks]
         self.serializer = serializer
-        self.deserializer = deserializer
+        self.deserializer = choose_deserializer(type, deserializer)
         self._creation = admin.CreateTopicRequest(
             topic=self.name,
             partition_count=partitions,
@@ -95,11 +99,20 @@ class TopicCore:
     def forget(self) -> None:
         self.session.forget_declaration(self.name.encode())
 
-    def send(
+    def new_record(self, data: object, options: Mapping[str, Any], sends: Sends) -> pb.NewRecord:
+        options = sends.begin("record", self.name, data, options)
+        return new_record(record_value(self.serializer, data), **options)
+
+    @contextlib.contextmanager
+    def sending(
         self, data: object, *, id: str | None = None, partition: int | None = None, **options: Any
-    ) -> Future[Receipt]:
-        record = new_record(serialize(self.serializer, data), **options)
-        return self.session.submit_write(self.store(record, id, self.session.deadline(), partition))
+    ) -> Iterator[Future[Receipt]]:
+        """Starts a send. The block waits for it, so that the middleware ends in the caller's thread."""
+        with Sends(self.session.middleware) as sends:
+            record = self.new_record(data, options, sends)
+            future = self.session.submit_write(self.store(record, id, self.session.deadline(), partition))
+            yield future
+            sends.end([future.result()])
 
     async def store(
         self, record: pb.NewRecord, id: str | None, deadline: float, partition: int | None = None

@@ -6,10 +6,12 @@ import uuid
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, TypeVar
 
+from ._data import Special, record_value
 from ._errors import closed
 from ._handles import TopicHandle
+from ._middleware import Sends
 from ._options import RecordOptions
-from ._records import new_record, serialize
+from ._records import new_record
 from ._session import Session
 from ._topic import TopicCore, write_to
 from .v1 import records_pb2 as pb
@@ -25,14 +27,16 @@ Output = tuple[TopicCore, pb.NewRecord]
 class Transaction:
     """Records that are stored together, when the block or the handler ends without an exception."""
 
-    def __init__(self) -> None:
+    def __init__(self, sends: Sends | None = None) -> None:
+        self._sends = sends
+        """It keeps the middleware's blocks open until the commit. The transaction of a handler has none."""
         self._outputs: list[Output] = []
         self._has_ended = False
 
     def send(
         self,
         topic: TopicHandle[T],
-        data: T | None,
+        data: T | Special,
         *,
         key: str | bytes | None = None,
         **options: Unpack[RecordOptions],
@@ -40,9 +44,15 @@ class Transaction:
         """Adds a record without waiting. Raises ClosedError after the transaction's end."""
         if self._has_ended:
             raise closed("transaction")
-        self._outputs.append(
-            (topic._core, new_record(serialize(topic._core.serializer, data), key, **options))
-        )
+        core = topic._core
+        if core.session.middleware:
+            with Sends(core.session.middleware) as sends:
+                record = core.new_record(data, {"key": key, **options}, sends)
+                if self._sends:
+                    self._sends.adopt(sends)
+        else:
+            record = new_record(record_value(core.serializer, data), key, **options)
+        self._outputs.append((core, record))
 
     def _end(self) -> list[Output]:
         self._has_ended = True

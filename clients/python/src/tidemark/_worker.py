@@ -11,9 +11,15 @@ from google.protobuf.message import Message
 
 from ._errors import TidemarkError, closed, log
 from ._handlers import Handler
+from ._middleware import Incoming
 from ._runtime import Changes, first_of, runtime
 from ._session import CLEANUP_SECONDS, CLOSE_SECONDS, Session
+from ._status import WorkerState, WorkerStatus
 from ._streams import StreamSeries
+from ._visit import Visit
+
+# Each abandoned handler keeps a thread or task, and whatever it has locked or opened.
+MAX_ABANDONED = 100
 
 
 class WorkerCore(abc.ABC):
@@ -27,6 +33,11 @@ class WorkerCore(abc.ABC):
         self._series: StreamSeries[Any] = StreamSeries(session.connections, response, subject)
         self._changes = Changes()
         self._token = b""
+        self._is_accepted = False
+        """Whether a broker has accepted the worker on the current stream."""
+        self._stream_error: TidemarkError | None = None
+        self._running_handlers = 0
+        self._abandoned_handlers = 0
         self._stream_number = 0
         self._tasks: set[asyncio.Task[None]] = set()
         self._is_stopping = False
@@ -63,6 +74,37 @@ class WorkerCore(abc.ABC):
 
     @abc.abstractmethod
     def set_paused(self, is_paused: bool, partitions: tuple[int, ...]) -> None: ...
+
+    @abc.abstractmethod
+    def _apply_pauses(self) -> None:
+        """Tells the broker what work the worker takes now."""
+
+    @abc.abstractmethod
+    def _describe(self, argument: Any) -> Incoming:
+        """Describes a call of the handler for the middleware."""
+
+    def status(self) -> WorkerStatus:
+        state = self._state()
+        return WorkerStatus(
+            state,
+            self.error or self._stream_error,
+            self._running_handlers,
+            self._abandoned_handlers,
+            is_healthy=state == "running" and not self._is_clogged,
+        )
+
+    def _state(self) -> WorkerState:
+        if self.error:
+            return "failed"
+        if self._is_stopping or self._has_ended:
+            return "stopped" if self._has_ended else "stopping"
+        if self._is_accepted:
+            return "running"
+        return "reconnecting" if self._token else "starting"
+
+    @property
+    def _is_clogged(self) -> bool:
+        return self._abandoned_handlers >= MAX_ABANDONED
 
     def start(self) -> None:
         self._handler.watch_loop()
@@ -113,6 +155,34 @@ class WorkerCore(abc.ABC):
             self.error = error
             log.error("%s stops: %s", self._subject, error)
             self.stop(CLOSE_SECONDS)
+
+    async def _supervise(
+        self, visit: Visit, work: Coroutine[Any, Any, None], limit: float, subject: object
+    ) -> None:
+        """Runs `work`, which calls the handler, and abandons it if it ignores its time limit."""
+        if self._session.middleware:
+            visit.use(self._session.middleware, self._describe)
+        running = visit.run.start(work)
+        self._running_handlers += 1
+        try:
+            await visit.supervise(running, limit)
+        finally:
+            self._running_handlers -= 1
+            if visit.is_abandoned:
+                self._count_abandoned(+1)
+                running.add_done_callback(lambda _: self._count_abandoned(-1))
+        if visit.is_abandoned:
+            text = "%s abandons the handler of %s, which is still running after its time limit of %.4g s"
+            log.error(text, self._subject, subject, limit)
+
+    def _count_abandoned(self, change: int) -> None:
+        was_clogged = self._is_clogged
+        self._abandoned_handlers += change
+        if self._is_clogged != was_clogged and not self._is_stopping:
+            if self._is_clogged:
+                text = "%s takes no more work, because %d abandoned handlers are running; restart the process"
+                log.error(text, self._subject, self._abandoned_handlers)
+            self._apply_pauses()
 
     def _may_call_handler(self) -> bool:
         """Runs in the handler's thread or loop."""
@@ -177,4 +247,5 @@ class WorkerCore(abc.ABC):
                     return
             except TidemarkError as error:
                 self._on_break()
+                self._is_accepted, self._stream_error = False, error
                 await self._series.back_off(error)

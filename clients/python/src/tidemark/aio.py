@@ -4,21 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import json
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 import grpc.aio
 from google.protobuf.message import Message
 
+from ._aio_queue import Queue
+from ._aio_worker import Worker, handler_of
+from ._data import Special
 from ._group_worker import GroupWorker
-from ._handlers import Handler
-from ._handles import DeliveryHandle, QueueHandle, TopicHandle, WorkerHandle
-from ._job import Job
+from ._handles import ClientHandle, DeliveryHandle, TopicHandle
+from ._middleware import Sends
+from ._new_jobs import AddedJob, Flow
 from ._options import (
     ConnectOptions,
     GroupOptions,
-    JobOptions,
     QueueOptions,
     ReadOptions,
     RecordOptions,
@@ -26,14 +27,14 @@ from ._options import (
     TopicOptions,
 )
 from ._producer import BUFFER_BYTES, ProducerCore
-from ._queue import AddedJob, QueueCore
-from ._queue_worker import QueueWorker
+from ._queue import QueueCore, adding_flow
 from ._records import Receipt, Record
 from ._runtime import Cursor, runtime
 from ._session import CLOSE_SECONDS, Session
 from ._signals import exit_on_sigterm, stop_workers_on_signals, waking_loop
 from ._topic import TopicCore
 from ._transaction import Transaction, commit_alone
+from ._waiting import wait_async
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -42,10 +43,6 @@ __all__ = ["Client", "Delivery", "Producer", "Queue", "Topic", "Worker", "connec
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Message)
-
-
-def _handler(function: Callable[..., object]) -> Handler:
-    return Handler(function, asyncio.get_running_loop())
 
 
 def connect(brokers: str | Sequence[str] | None = None, **options: Unpack[ConnectOptions]) -> Client:
@@ -57,11 +54,11 @@ def connect(brokers: str | Sequence[str] | None = None, **options: Unpack[Connec
     return Client(Session(brokers, **options))
 
 
-class Client:
+class Client(ClientHandle):
     """The connection to a cluster. All threads and tasks of a process can share it."""
 
     def __init__(self, session: Session) -> None:
-        self._session = session
+        super().__init__(session)
         self._signals = contextlib.ExitStack()
 
     @overload
@@ -70,9 +67,11 @@ class Client:
     def topic(
         self, name: str, *, deserializer: Callable[[bytes], T], **options: Unpack[TopicOptions]
     ) -> Topic[T]: ...
-    def topic(self, name: str, *, deserializer: Any = json.loads, **options: Any) -> Topic[Any]:
-        """Returns a handle to a topic, which the first write or worker creates."""
-        return Topic(name, TopicCore(self._session, name, deserializer, **options))
+    @overload
+    def topic(self, name: str, *, type: type[T], **options: Unpack[TopicOptions]) -> Topic[T]: ...
+    def topic(self, name: str, **options: Any) -> Topic[Any]:
+        """Returns a handle to a topic with data of this `type`. The first write or worker creates it."""
+        return Topic(name, TopicCore(self._session, name, **options))
 
     @overload
     def queue(self, name: str, **options: Unpack[QueueOptions]) -> Queue[Any]: ...
@@ -80,29 +79,45 @@ class Client:
     def queue(
         self, name: str, *, deserializer: Callable[[bytes], T], **options: Unpack[QueueOptions]
     ) -> Queue[T]: ...
-    def queue(self, name: str, *, deserializer: Any = json.loads, **options: Any) -> Queue[Any]:
-        """Returns a handle to a job queue, which the first job or worker creates."""
-        return Queue(name, QueueCore(self._session, name, deserializer, **options))
+    @overload
+    def queue(self, name: str, *, type: type[T], **options: Unpack[QueueOptions]) -> Queue[T]: ...
+    def queue(self, name: str, **options: Any) -> Queue[Any]:
+        """Returns a handle to a job queue with data of this `type`. The first job or worker creates it."""
+        return Queue(name, QueueCore(self._session, name, **options))
 
     @contextlib.asynccontextmanager
     async def transaction(self) -> AsyncIterator[Transaction]:
         """Commits its records at the end of the block. After UnavailableError, the outcome is unknown."""
-        transaction = Transaction()
-        try:
-            yield transaction
-        finally:
-            outputs = transaction._end()
-        await asyncio.wrap_future(self._session.submit_write(commit_alone(self._session, outputs)))
+        with Sends(()) as sends:
+            transaction = Transaction(sends)
+            try:
+                yield transaction
+            finally:
+                outputs = transaction._end()
+            await wait_async(self._session.submit_write(commit_alone(self._session, outputs)))
+
+    def process(
+        self,
+        topics: Sequence[TopicHandle[Any]],
+        group: str,
+        handler: Callable[[Record[Any]], object],
+        **options: Unpack[GroupOptions],
+    ) -> Worker:
+        """Works like `Topic.process` for several topics. Each record is decoded as its own topic says."""
+        return Worker(GroupWorker(self._cores_of(topics), group, handler_of(handler), "records", **options))
+
+    async def add_flow(self, flow: Flow) -> AddedJob:
+        """Stores a tree of jobs as a whole, and returns its root. Each parent runs after its children."""
+        with adding_flow(self._session, flow) as future:
+            return await wait_async(future)
 
     async def call(self, request: Message, response: type[R]) -> R:
         """Makes a unary call of `tidemark.v1`. A change is repeated only if it has had no effect."""
-        return await asyncio.wrap_future(
-            self._session.submit_write(self._session.call_any(request, response))
-        )
+        return await wait_async(self._session.submit_write(self._session.call_any(request, response)))
 
     async def channel(self) -> grpc.aio.Channel:
         """Opens a channel for the stubs to one broker that responds. The caller must close it."""
-        address = await asyncio.wrap_future(self._session.submit(self._session.find_broker()))
+        address = await wait_async(self._session.submit(self._session.find_broker()))
         connections = self._session.connections
         if credentials := connections.security.stub_credentials():
             return grpc.aio.secure_channel(address, credentials, connections.options)
@@ -111,7 +126,7 @@ class Client:
     async def run(self) -> None:
         """Waits until the workers have stopped, after Ctrl-C or SIGTERM. Raises the error of a failed one."""
         with stop_workers_on_signals(self._session), waking_loop():
-            await asyncio.wrap_future(self._session.submit(self._session.run()))
+            await wait_async(self._session.submit(self._session.run()))
 
     async def close(self, timeout: float = CLOSE_SECONDS) -> None:
         """Closes workers and producers within about `timeout` seconds, and raises their unseen errors."""
@@ -137,11 +152,12 @@ class Topic(TopicHandle[T]):
 
     async def create(self) -> None:
         """Creates the topic now, unless it exists."""
-        await asyncio.wrap_future(self._core.session.submit(self._core.create()))
+        await wait_async(self._core.session.submit(self._core.create()))
 
-    async def send(self, data: T | None, **options: Unpack[SendOptions]) -> Receipt:
+    async def send(self, data: T | Special, **options: Unpack[SendOptions]) -> Receipt:
         """Stores one record. After UnavailableError or an interruption, it may or may not be stored."""
-        return await asyncio.wrap_future(self._core.send(data, **options))
+        with self._core.sending(data, **options) as future:
+            return await wait_async(future)
 
     def producer(self, *, buffer_bytes: int = BUFFER_BYTES) -> Producer[T]:
         """Returns a producer that holds up to `buffer_bytes` of unconfirmed records, plus one record."""
@@ -158,14 +174,14 @@ class Topic(TopicHandle[T]):
         """Works like `read`, but yields the records that have arrived together."""
         deserializer = self._core.deserializer
         with contextlib.closing(Cursor(self._core.read(**options))) as cursor:
-            while messages := await asyncio.wrap_future(self._core.session.submit(cursor.next())):
+            while messages := await wait_async(self._core.session.submit(cursor.next())):
                 yield [Record(message, deserializer) for message in messages]
 
     def process(
         self, group: str, handler: Callable[[Record[T]], object], **options: Unpack[GroupOptions]
     ) -> Worker:
         """Starts a worker that handles each record at least once, in the order of its partition."""
-        return Worker(GroupWorker(self._core, group, _handler(handler), "records", **options))
+        return Worker(GroupWorker([self._core], group, handler_of(handler), "records", **options))
 
     def process_batches(
         self,
@@ -176,13 +192,15 @@ class Topic(TopicHandle[T]):
         **options: Unpack[GroupOptions],
     ) -> Worker:
         """Works like `process`, with lists of one partition's records. A failed list is repeated singly."""
-        return Worker(GroupWorker(self._core, group, _handler(handler), "batches", max_records, **options))
+        return Worker(
+            GroupWorker([self._core], group, handler_of(handler), "batches", max_records, **options)
+        )
 
     def transform(
         self, group: str, handler: Callable[[Record[T], Transaction], object], **options: Unpack[GroupOptions]
     ) -> Worker:
         """Works like `process`, and stores what the handler sends in its transaction exactly once."""
-        return Worker(GroupWorker(self._core, group, _handler(handler), "transactions", **options))
+        return Worker(GroupWorker([self._core], group, handler_of(handler), "transactions", **options))
 
 
 class Producer(Generic[T]):
@@ -192,20 +210,20 @@ class Producer(Generic[T]):
         self._core = core
 
     async def send(
-        self, data: T | None, *, key: str | bytes | None = None, **options: Unpack[RecordOptions]
+        self, data: T | Special, *, key: str | bytes | None = None, **options: Unpack[RecordOptions]
     ) -> Delivery:
         """Buffers a record. Raises UnavailableError if the buffer stays full for `send_timeout`."""
         while (place := self._core.append(data, key, options)) is None:
-            await asyncio.wrap_future(runtime.submit(self._core.wait_for_room()))
+            await wait_async(runtime.submit(self._core.wait_for_room()))
         return Delivery(self._core, place)
 
     async def flush(self) -> None:
         """Waits for all earlier records. Raises DeliveryError if some have failed since the last flush."""
-        await asyncio.wrap_future(runtime.submit(self._core.flush()))
+        await wait_async(runtime.submit(self._core.flush()))
 
     async def close(self, timeout: float | None = None) -> None:
         """Flushes for `timeout` seconds, or `send_timeout`. Raises DeliveryError for the records left."""
-        await asyncio.wrap_future(
+        await wait_async(
             runtime.submit(self._core.close(self._core.session.send_timeout if timeout is None else timeout))
         )
 
@@ -225,44 +243,5 @@ class Delivery(DeliveryHandle):
         """Waits up to `send_timeout` for the receipt, or raises the record's error."""
         batch, index = self._place
         if not batch.is_settled:
-            await asyncio.wrap_future(runtime.submit(self._producer.wait_for(batch)))
+            await wait_async(runtime.submit(self._producer.wait_for(batch)))
         return batch.receipt(index)
-
-
-class Queue(QueueHandle[T]):
-    """Jobs whose data has the type `T`. Each job goes to one worker."""
-
-    async def create(self) -> None:
-        """Creates the queue now unless it exists, and stores its options."""
-        await asyncio.wrap_future(self._core.session.submit(self._core.create()))
-
-    async def add(self, data: T, **options: Unpack[JobOptions]) -> AddedJob:
-        """Stores a job. After UnavailableError or an interruption, it may or may not be stored."""
-        return await asyncio.wrap_future(self._core.add(data, **options))
-
-    async def wait(self, id: str, *, timeout: float | None = None) -> Any:
-        """Returns a job's result. Raises JobFailedError, NotFoundError, or WaitTimeoutError at `timeout`."""
-        return await asyncio.wrap_future(self._core.session.submit(self._core.wait(id, timeout)))
-
-    def process(
-        self, handler: Callable[[Job[T]], object], *, concurrency: int = 1, max_processing_time: float = 3600
-    ) -> Worker:
-        """Starts a worker for 1 to 1,000 jobs at a time. The handler's result must be JSON or None."""
-        return Worker(QueueWorker(self._core, _handler(handler), concurrency, max_processing_time))
-
-
-class Worker(WorkerHandle):
-    """Calls a handler in the background. Its waiting methods raise the error that has stopped it."""
-
-    async def ready(self) -> None:
-        """Waits until a broker has accepted the worker, and a new group's start is fixed."""
-        await asyncio.wrap_future(runtime.submit(self._core.ready()))
-
-    async def wait(self) -> None:
-        """Waits until the worker has ended."""
-        await asyncio.wrap_future(runtime.submit(self._core.wait()))
-
-    async def close(self, timeout: float = CLOSE_SECONDS) -> None:
-        """Gives running handlers `timeout` seconds, stores their results and gives back all other work."""
-        self.stop(timeout)
-        await self.wait()

@@ -1,0 +1,33 @@
+"""The worker of the interface for asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+
+from ._handlers import Handler
+from ._handles import WorkerHandle
+from ._runtime import runtime
+from ._session import CLOSE_SECONDS
+from ._waiting import wait_async
+
+
+def handler_of(function: Callable[..., object]) -> Handler:
+    return Handler(function, asyncio.get_running_loop())
+
+
+class Worker(WorkerHandle):
+    """Calls a handler in the background. Its waiting methods raise the error that has stopped it."""
+
+    async def ready(self) -> None:
+        """Waits until a broker has accepted the worker, and a new group's start is fixed."""
+        await wait_async(runtime.submit(self._core.ready()))
+
+    async def wait(self) -> None:
+        """Waits until the worker has ended."""
+        await wait_async(runtime.submit(self._core.wait()))
+
+    async def close(self, timeout: float = CLOSE_SECONDS) -> None:
+        """Gives running handlers `timeout` seconds, stores their results and gives back all other work."""
+        self.stop(timeout)
+        await self.wait()
