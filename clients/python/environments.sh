@@ -24,5 +24,5 @@ oldest_environment() {
 newest_environment() {
   environment "${NEWEST_PYTHON:-python3}" grpcio==1.86.1 protobuf==7.37.1 \
     mypy==2.5.0 ruff==0.17.8 types-grpcio==1.85.0.20261028 types-protobuf==7.37.0.20261227 \
-    fastapi googleapis-common-protos pytest pytest-timeout
+    opentelemetry-sdk==1.46.2 fastapi googleapis-common-protos pytest pytest-timeout
 }
