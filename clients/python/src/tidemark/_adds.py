@@ -73,6 +73,8 @@ class Adds:
                 raise
             root.id, root.retry_id = root.id or root.retry_id, ""
             response = await self._session.call(request, pb.AddFlowResponse, deadline, "in turn")
+        if response.HasField("error"):
+            raise _item_error(response.error)
         return AddedJob(response.id, response.duplicate)
 
     def _keep(self, task: asyncio.Task[None]) -> asyncio.Task[None]:
