@@ -1580,7 +1580,8 @@ type ReceivedRecord struct {
 	// If the record has no attempt left, store its dead letter and acknowledge it.
 	UsedAttempts int32 `protobuf:"varint,10,opt,name=used_attempts,json=usedAttempts,proto3" json:"used_attempts,omitempty"`
 	// Only with `ConsumeJoin.count_attempts`: the record may have crashed an earlier member. Process it while no
-	// other record is being processed, and only after the broker has confirmed a report with `begun`.
+	// other record is being processed, and only after the broker has confirmed a report with `begun`. A crash
+	// makes up to 100 records of a partition suspects, or `min_unacknowledged` if that is more.
 	Suspect       bool `protobuf:"varint,11,opt,name=suspect,proto3" json:"suspect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1971,13 +1972,14 @@ func (*ConsumeRecordsRequest_Pause) isConsumeRecordsRequest_Kind() {}
 
 func (*ConsumeRecordsRequest_Attempt) isConsumeRecordsRequest_Kind() {}
 
-// An attempt for the oldest unacknowledged record of a partition. Acknowledge the records before it first. A
-// report can be repeated, and one without a response must be sent again after a resume.
+// An attempt for the oldest unacknowledged record of a partition. The response waits until the records before
+// it are acknowledged. A report can be repeated, and one without a response must be sent again after a resume,
+// with its record in `held_delivery_ids`. At most 20,000 reports can wait for their responses.
 type AttemptReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The `ReceivedRecord.delivery_id` of the record.
 	DeliveryId []byte `protobuf:"bytes,1,opt,name=delivery_id,json=deliveryId,proto3" json:"delivery_id,omitempty"`
-	// The number of the attempt, from 1 to 100. It becomes the record's `used_attempts`.
+	// The number of the attempt, from 1 to 100. If the attempt is used, this becomes `used_attempts`.
 	Attempt int32 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// Types that are valid to be assigned to Event:
 	//
@@ -2082,8 +2084,8 @@ type isAttemptReport_Event interface {
 }
 
 type AttemptReport_Begun struct {
-	// The attempt is about to begin. It stays used only if the member crashes. A release, a revocation or a
-	// closed stream takes it back, and so does the `postponed` report.
+	// The attempt is about to begin. It stays used only if the member crashes. A release, a revocation and
+	// closing the sending side take it back. A cancelled stream counts as a crash, unless the consumer resumes.
 	Begun *AttemptBegun `protobuf:"bytes,3,opt,name=begun,proto3,oneof"`
 }
 
@@ -2100,7 +2102,8 @@ type AttemptReport_Postponed struct {
 
 type AttemptReport_TimedOut struct {
 	// The attempt has failed, and its handler is still running. The broker revokes the partition as `lost`, and
-	// the group gives it to another member if there is one. It is delivered again after the delay.
+	// the group gives it to another member if there is one. It is delivered again after the delay. Never use
+	// the earlier delivery IDs of the partition again, because they are valid for that new delivery.
 	TimedOut *AttemptDelay `protobuf:"bytes,6,opt,name=timed_out,json=timedOut,proto3,oneof"`
 }
 
@@ -2398,8 +2401,9 @@ type ConsumeJoin struct {
 	// outlasts crashes and rebalances. See `ReceivedRecord.used_attempts`, `suspect` and `AttemptReport`.
 	CountAttempts bool `protobuf:"varint,18,opt,name=count_attempts,json=countAttempts,proto3" json:"count_attempts,omitempty"`
 	// How long the client may have records of one partition without acknowledging any of them. It then loses
-	// only that partition, as after `AttemptReport.timed_out`, and gets a `warning`. The maximum is a day, and 0
-	// means no such limit.
+	// only that partition, as after `AttemptReport.timed_out` without a delay, and gets a `warning`. The time
+	// does not run for a paused partition, but it does while records wait behind those of other partitions. The
+	// maximum is a day, and 0 means no such limit.
 	PartitionTimeoutMs int32 `protobuf:"varint,19,opt,name=partition_timeout_ms,json=partitionTimeoutMs,proto3" json:"partition_timeout_ms,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache

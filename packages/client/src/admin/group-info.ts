@@ -15,6 +15,7 @@ const CAUSES: Readonly<Partial<Record<RebalanceCauseOutput, RebalanceCauseName>>
   REBALANCE_CAUSE_SYNC_TIMED_OUT: 'sync-timed-out',
   REBALANCE_CAUSE_ASSIGNMENT_NOT_STORED: 'assignment-not-stored',
   REBALANCE_CAUSE_GROUP_DOWNGRADED: 'group-downgraded',
+  REBALANCE_CAUSE_PARTITIONS_DECLINED: 'partitions-declined',
   REBALANCE_CAUSE_SUBSCRIPTION_CHANGED: 'subscription-changed',
   REBALANCE_CAUSE_REVOCATION_TIMED_OUT: 'revocation-timed-out',
   REBALANCE_CAUSE_TOPICS_CHANGED: 'topics-changed',

@@ -102,6 +102,7 @@ export type RebalanceCauseName =
   | 'assignment-not-stored'
   | 'group-downgraded'
   | 'subscription-changed'
+  | 'partitions-declined'
   | 'revocation-timed-out'
   | 'topics-changed'
   | 'partitions-initialized'

@@ -13,6 +13,7 @@ import { revokeAll } from './assignment-handler.ts';
 import { subtractPartitions } from './assignment.ts';
 import type { GroupMembership, MembershipOptions } from './classic-membership.ts';
 import type { CoordinatorCaller } from './coordinator-calls.ts';
+import { DeclinedPartitions, type DeclineReport } from './declined-partitions.ts';
 import { fetchGroupDescription } from './group-description.ts';
 import { MEMBER_REMOVED_ERRORS, type MemberIdentity, newMemberId, NO_MEMBER } from './member-identity.ts';
 import type { MemberSubscription } from './subscription.ts';
@@ -90,6 +91,8 @@ export class ConsumerMembership implements GroupMembership {
    */
   #reported: { readonly owned: number | undefined; readonly topics: string } | undefined;
   #claim: Claim = { owned: [], target: undefined, partitions: [], version: 0 };
+  /** Most members never decline a partition, and a broker hosts thousands of them. */
+  #declined: DeclinedPartitions | undefined;
   /** Why the member lost its partitions. Undefined once the application was notified. */
   #lost: string | undefined;
   #isWaitingForApplication = false;
@@ -137,6 +140,18 @@ export class ConsumerMembership implements GroupMembership {
   requestRejoin(): void {
     this.#reported = undefined;
     this.#beat.abort(new Interrupted());
+  }
+
+  /**
+   * Asks the group to give a partition to another member, and revokes it. If no other member gets it, it is
+   * assigned again after `delayMs`. Resolves when the coordinator knows, or the membership has ended.
+   */
+  decline(partition: TopicPartition, delayMs: number): Promise<void> {
+    if (this.#isClosed || this.#lost !== undefined) return Promise.resolve();
+    this.#declined ??= new DeclinedPartitions();
+    const confirmed = this.#declined.add(partition, this.#options.clock.monotonicMs() + delayMs);
+    this.#beat.abort(new Interrupted());
+    return confirmed;
   }
 
   onRejected(error: TidemarkError, identity: MemberIdentity): void {
@@ -223,9 +238,9 @@ export class ConsumerMembership implements GroupMembership {
     }
   }
 
-  /** Whether the coordinator does not know yet what the member owns. */
+  /** Whether the coordinator does not know yet what the member owns or declines. */
   #hasUpdates(): boolean {
-    return this.#reported?.owned !== this.#claimed().version;
+    return this.#reported?.owned !== this.#claimed().version || this.#declined?.hasNews === true;
   }
 
   /**
@@ -252,16 +267,21 @@ export class ConsumerMembership implements GroupMembership {
     if (this.#reported === undefined) await unlessAborted(this.#subscription.ready(), signal);
     let attempts = 0;
     const sentMs = clock.monotonicMs();
+    const declines = this.#declined?.report();
     const response = await calls.call(
       groupService.ConsumerGroupHeartbeat,
       // A retry sends all fields. The previous response may have been lost, and a full request makes the
       // coordinator send the whole assignment again.
-      () => this.#request(epoch, attempts++ > 0),
+      () => ({ ...this.#request(epoch, attempts++ > 0), ...this.#declineFields(declines) }),
       { timeoutMs: hosted?.sessionTimeoutMs ?? Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
     );
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
     this.#received(response);
+    if (declines?.hasNews === true) {
+      declines.confirm();
+      this.#wake?.();
+    }
     // A resumed member must follow its join with a full heartbeat, because only the response to that
     // heartbeat says which partitions to revoke.
     if (hosted?.resumes === true && epoch === JOIN_EPOCH) this.#reported = undefined;
@@ -317,6 +337,16 @@ export class ConsumerMembership implements GroupMembership {
     return { sessionTimeoutMs, takesOver, resumes: takesOver && resumes, maxWaitMs: 0 };
   }
 
+  /**
+   * Every heartbeat repeats the list, because a new coordinator does not know it. The member waits for the
+   * confirmation of a change, so the coordinator must not hold that response.
+   */
+  #declineFields(report: DeclineReport | undefined) {
+    if (report === undefined) return {};
+    const declinedPartitions = { partitions: report.partitions };
+    return report.hasNews ? { declinedPartitions, maxWaitMs: 0 } : { declinedPartitions };
+  }
+
   #received({ memberEpoch, assignment }: ConsumerGroupHeartbeatResponseOutput): void {
     const { onEvent } = this.#options;
     if (memberEpoch !== this.#epoch) {
@@ -363,7 +393,8 @@ export class ConsumerMembership implements GroupMembership {
       return;
     }
     const owned = holder.owned();
-    const target = this.#target ?? owned;
+    const assignment = this.#target ?? owned;
+    const target = this.#declined?.filter(assignment) ?? assignment;
     const revoked = subtractPartitions(owned, target);
     const added = subtractPartitions(target, owned);
     if (revoked.length > 0) await holder.revoke(revoked, signal);
@@ -372,8 +403,10 @@ export class ConsumerMembership implements GroupMembership {
       await holder.assign(assigned, this.#identity.generation);
     } else {
       // Both lists have the same partitions now, so the member keeps only one.
-      this.#target &&= owned;
-      await this.#quiet(signal);
+      if (target === assignment) this.#target &&= owned;
+      const expiryMs = this.#declined?.expire(assignment, this.#options.clock.monotonicMs()) ?? Infinity;
+      if (this.#declined?.hasNews === true) this.#beat.abort(new Interrupted());
+      await this.#quiet(signal, expiryMs);
       return;
     }
     // Send a heartbeat at once, because other members may be waiting for the partitions that this member has
@@ -396,12 +429,18 @@ export class ConsumerMembership implements GroupMembership {
     this.#beat.abort(new Interrupted());
   }
 
-  /** Waits for another assignment. */
-  async #quiet(signal: AbortSignal): Promise<void> {
+  /** Waits for another assignment, or until `untilMs`. */
+  async #quiet(signal: AbortSignal, untilMs: number): Promise<void> {
+    const { clock } = this.#options;
     const woken = new Promise<void>((resolve) => (this.#wake = resolve));
+    const timer =
+      untilMs === Infinity
+        ? undefined
+        : clock.setTimer(Math.ceil(untilMs - clock.monotonicMs()), () => this.#wake?.());
     try {
       await unlessAborted(woken, signal);
     } finally {
+      timer?.cancel();
       this.#wake = undefined;
     }
   }
@@ -451,6 +490,7 @@ export class ConsumerMembership implements GroupMembership {
   }
 
   #interrupt(): void {
+    this.#declined?.clear();
     this.#beat.abort(new Interrupted());
     this.#step.abort(new Interrupted());
     this.#wake?.();

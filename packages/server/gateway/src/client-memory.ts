@@ -26,6 +26,10 @@ const FETCHED_PARTITION_BYTES = 1536;
 export const WATCHED_TOPIC_BYTES = KIB;
 /** An entry in the set of partitions that a consumer has paused. */
 const PAUSED_PARTITION_BYTES = 64;
+/** The retry state of a partition, for a consumer that counts attempts. */
+export const RETRY_STATE_BYTES = 512;
+/** A report of an attempt, until the broker has responded. */
+export const ATTEMPT_REPORT_BYTES = KIB;
 /** What all readers of a partition share. */
 export const SOURCE_BYTES = KIB;
 /** A request for the batches of a partition, until the leader has responded. */

@@ -36,3 +36,4 @@ export type { FetchedOffsets } from './handlers/fetch-offsets.ts';
 export { blockedByMembers } from './handlers/seek.ts';
 export { restoredGroupRecord } from './restored-groups.ts';
 export { SettledOffsets } from './settled-offsets.ts';
+export { MAX_DECLINED_PARTITIONS } from './consumer/declined-partitions.ts';

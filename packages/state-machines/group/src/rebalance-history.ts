@@ -29,6 +29,8 @@ export type RebalanceCause =
   | { readonly type: 'offsetsMoved'; readonly memberId: MemberId }
   // Only with the consumer protocol:
   | { readonly type: 'subscriptionChanged'; readonly memberId: MemberId }
+  /** The member has declined a partition in which its handler is stuck, or accepts one again. */
+  | { readonly type: 'partitionsDeclined'; readonly memberId: MemberId }
   /** The member did not revoke its partitions within its rebalance timeout. */
   | { readonly type: 'revocationTimedOut'; readonly memberId: MemberId }
   /** Subscribed topics were created, deleted or extended. */

@@ -4,6 +4,7 @@ import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import { encodeUtf8, failure, isTopicName, type Failure } from '@tidemark/core';
 import { STATIC_LEFT_EPOCH } from './consumer/consumer-group.ts';
 import { JOIN_EPOCH } from './consumer/consumer-request.ts';
+import { MAX_DECLINED_PARTITIONS } from './consumer/declined-partitions.ts';
 import type { ConsumerHeartbeatRequest, GroupRequest, JoinRequest, OffsetToCommit } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
 
@@ -54,6 +55,10 @@ function checkConsumerHeartbeat(request: ConsumerHeartbeatRequest): Failure | un
     ],
     [isJoin && topics === undefined && pattern === undefined, 'joins without subscribed topics'],
     [isShare && isJoin && topics?.length === 0, 'joins without subscribed topics'],
+    [
+      (request.declined?.size ?? 0) > MAX_DECLINED_PARTITIONS,
+      `declines more than ${MAX_DECLINED_PARTITIONS} partitions`,
+    ],
     [isShare && rack === '', 'has an empty rack ID'],
   ];
   const [, problem] = problems.find(([isWrong]) => isWrong) ?? [];

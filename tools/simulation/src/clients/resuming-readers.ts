@@ -5,6 +5,7 @@ import type { CallStream } from '@tidemark/client/internal';
 import { decodeUtf8, type TidemarkError } from '@tidemark/core';
 import { errorFromStatus, recordService, type CallDefinition } from '@tidemark/grpc';
 import type {
+  AttemptReport,
   ConsumeJoin,
   ConsumeRecordsRequest,
   ConsumeRecordsResponseOutput,
@@ -161,6 +162,10 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
   pause(partitions: ConsumerPartitionOutput[]): void {
     this.#paused = partitions;
     this.#send({ pause: { partitions } });
+  }
+
+  report(attempt: AttemptReport): void {
+    this.#send({ attempt });
   }
 
   #send(request: ConsumeRecordsRequest): void {

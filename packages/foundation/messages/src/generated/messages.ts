@@ -959,6 +959,7 @@ export interface ConsumerGroupHeartbeatRequest {
   'supportsFilters'?: (boolean);
   'sessionTimeoutMs'?: (number);
   'resumes'?: (boolean);
+  'declinedPartitions'?: (GroupPartitions | null);
   '_rackId'?: "rackId";
   '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
   '_subscribedPattern'?: "subscribedPattern";
@@ -985,6 +986,7 @@ export interface ConsumerGroupHeartbeatRequestOutput {
   'supportsFilters'?: (boolean);
   'sessionTimeoutMs'?: (number);
   'resumes'?: (boolean);
+  'declinedPartitions': (GroupPartitionsOutput | null);
   '_rackId'?: "rackId";
   '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
   '_subscribedPattern'?: "subscribedPattern";
@@ -4675,6 +4677,7 @@ export const RebalanceCause = {
   REBALANCE_CAUSE_TOPICS_CHANGED: 'REBALANCE_CAUSE_TOPICS_CHANGED',
   REBALANCE_CAUSE_PARTITIONS_INITIALIZED: 'REBALANCE_CAUSE_PARTITIONS_INITIALIZED',
   REBALANCE_CAUSE_OFFSETS_MOVED: 'REBALANCE_CAUSE_OFFSETS_MOVED',
+  REBALANCE_CAUSE_PARTITIONS_DECLINED: 'REBALANCE_CAUSE_PARTITIONS_DECLINED',
 } as const;
 
 export type RebalanceCause =
@@ -4708,6 +4711,8 @@ export type RebalanceCause =
   | 13
   | 'REBALANCE_CAUSE_OFFSETS_MOVED'
   | 14
+  | 'REBALANCE_CAUSE_PARTITIONS_DECLINED'
+  | 15
 
 export type RebalanceCauseOutput = typeof RebalanceCause[keyof typeof RebalanceCause]
 

@@ -22,6 +22,7 @@ const CAUSES: Readonly<Record<RebalanceInfo['cause'], string>> = {
   'assignment-not-stored': 'the assignment could not be stored',
   'group-downgraded': 'the last member with the new group protocol left',
   'subscription-changed': 'changed its subscription',
+  'partitions-declined': 'declined a partition because its handler was stuck, or accepts it again',
   'revocation-timed-out': 'did not give up its partitions within its rebalance timeout',
   'topics-changed': 'subscribed topics were created, deleted or extended',
   'offsets-moved': 'had to join again because an operator moved the group',

@@ -24,6 +24,7 @@ import type {
 } from '@tidemark/messages';
 import { pausedBytes } from '../client-memory.ts';
 import { invalidRequest } from '../invalid-request.ts';
+import { chargeReports, parseReport, type Report } from './attempt-reports.ts';
 import { NONE_PAUSED, parseDeliveryIds, parseJoin, parsePaused } from './consumer-join.ts';
 import { GroupConsumer, isReplaced } from './group-consumer.ts';
 import { ReadingClient, type ReadingContext } from './reading-client.ts';
@@ -58,6 +59,8 @@ class ConsumerStream implements StreamHandler {
    * still being checked.
    */
   #acknowledged: Delivery[] = [];
+  #reports: Report[] = [];
+  #countsAttempts = false;
   #topics: readonly string[] = [];
   #paused = NONE_PAUSED;
   #error: TidemarkError | undefined;
@@ -80,10 +83,10 @@ class ConsumerStream implements StreamHandler {
     await this.#ending;
   }
 
-  #receive({ join, acknowledge, release, pause }: ConsumeRecordsRequestOutput): void {
+  #receive({ join, acknowledge, release, pause, attempt }: ConsumeRecordsRequestOutput): void {
     if (this.#ending !== undefined) return;
     try {
-      const kindCount = [join, acknowledge, release, pause].filter(Boolean).length;
+      const kindCount = [join, acknowledge, release, pause, attempt].filter(Boolean).length;
       if (kindCount !== 1 || Boolean(join) !== (this.#client === undefined))
         throw invalidRequest(
           'this request is out of place; send `join` first and only once, and one kind in each request',
@@ -94,6 +97,7 @@ class ConsumerStream implements StreamHandler {
       else if (release)
         this.#consumer?.release(parseDeliveryIds('release.delivery_ids', release.deliveryIds));
       else if (pause) this.#pause('pause.partitions', pause.partitions);
+      else if (attempt) this.#report(parseReport(attempt));
     } catch (thrown) {
       this.#fail(thrown);
     }
@@ -108,6 +112,7 @@ class ConsumerStream implements StreamHandler {
       this.#fail(thrown),
     ));
     this.#topics = join.topics;
+    this.#countsAttempts = join.countsAttempts;
     this.#pause('join.paused', request.paused);
     const topics = new SubscribedTopics(join.topics, knownTopics, (topic) => client.topicId(topic));
     const start = (): void => {
@@ -128,6 +133,7 @@ class ConsumerStream implements StreamHandler {
       this.#consumer.pause(this.#paused);
       this.#consumer.addHeldDeliveries(held.splice(0));
       this.#consumer.acknowledge(this.#acknowledged.splice(0));
+      for (const report of this.#reports.splice(0)) this.#consumer.report(report);
     };
     this.#starting = client.supervise(
       client.requireTopics(join.topics, (topic) => topics.isAsKnown(topic)).then(start),
@@ -152,6 +158,13 @@ class ConsumerStream implements StreamHandler {
       throw invalidRequest(
         `more than ${MAX_DELIVERED_RECORDS} records were acknowledged before \`joined\`; wait for it`,
       );
+  }
+
+  #report(report: Report): void {
+    if (!this.#countsAttempts)
+      throw invalidRequest('this stream counts no attempts; set join.count_attempts before you report one');
+    if (this.#consumer === undefined) chargeReports(this.#client!, this.#reports.push(report));
+    else this.#consumer.report(report);
   }
 
   #fail(thrown: unknown): void {
@@ -184,6 +197,8 @@ class ConsumerStream implements StreamHandler {
       // `flushEarlier` waits for the join to finish. Skip it if the stream is broken, because a late join
       // would fence the new stream on which the client resumes.
       if (!this.#stream.isClosed) await this.#consumer?.flushEarlier();
+      // A stream that breaks right after its half-close may belong to a process that has crashed.
+      if (!this.#stream.isClosed) await this.#consumer?.handOver();
     };
     const onTimeout = (): void => {
       const text = `the acknowledgements were not stored within ${FLUSH_TIMEOUT_MS} ms; resume, and send them as processed_delivery_ids`;

@@ -39,6 +39,8 @@ export interface ConsumerJoin extends Omit<ConsumerIdentity, 'knownTopics'>, Win
   readonly maxMessageBytes: number;
   readonly resumes: boolean;
   readonly resumeTimeoutMs: number;
+  readonly countsAttempts: boolean;
+  readonly partitionTimeoutMs: number | undefined;
 }
 
 /** A consumer can hold this many unacknowledged records, plus as many that are not committed yet. */
@@ -115,6 +117,8 @@ export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJ
       fieldInRange('join.max_unacknowledged_bytes', join.maxUnacknowledgedBytes, 1, 1024 * MIB) ?? 8 * MIB,
     processingTimeoutMs:
       fieldInRange('join.processing_timeout_ms', join.processingTimeoutMs, 1, 86_400_000) ?? 300_000,
+    countsAttempts: join.countAttempts,
+    partitionTimeoutMs: fieldInRange('join.partition_timeout_ms', join.partitionTimeoutMs, 1, 86_400_000),
   };
 }
 

@@ -43,6 +43,8 @@ export class DeliveryLedger {
   openCount = 0;
   openBytes = 0;
   overtakenCount = 0;
+  /** How many records have ceased to be open. It changes whenever the client makes progress. */
+  closedCount = 0;
   /** The offset after the highest acknowledged record. */
   #reachedOffset = 0;
   /** The value of `nextFromOffset` while there are no runs. */
@@ -75,6 +77,30 @@ export class DeliveryLedger {
 
   get oldestUnacknowledgedOffset(): number | undefined {
     return this.#firstOpenRun()?.openOffset;
+  }
+
+  /** The position of the oldest unacknowledged record, or else of the next record. */
+  get firstUnprocessed(): PartitionPosition {
+    const { topic, topicId, partition, offset, leaderEpoch } = this.position;
+    const run = this.#firstOpenRun();
+    return {
+      topic,
+      topicId,
+      partition,
+      offset: run?.openOffset ?? offset,
+      leaderEpoch: run?.leaderEpoch ?? leaderEpoch,
+    };
+  }
+
+  /** The ID of the oldest unacknowledged record. */
+  get oldestUnacknowledged(): RecordDelivery | undefined {
+    const run = this.#firstOpenRun();
+    return run?.idAt(run.openOffset);
+  }
+
+  /** The client holds records of this partition, and has paused it. */
+  get isPaused(): boolean {
+    return this.#runs?.[0]!.standing === 'paused';
   }
 
   /** When the oldest unacknowledged record was sent, or Infinity if there is none. */
@@ -210,6 +236,7 @@ export class DeliveryLedger {
 
   #onClosed(records: SentRecords): SentRecords {
     this.openCount -= records.count;
+    this.closedCount += records.count;
     this.openBytes -= records.bytes;
     if (records.standing === 'overtaken') this.overtakenCount -= records.count;
     invariant(

@@ -35,6 +35,10 @@ export class EarlierDeliveries {
     this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged, responses }));
   }
 
+  has(id: RecordDelivery): boolean {
+    return this.#partitions.get(partitionIdKey(id))?.has(id.offset) === true;
+  }
+
   /** Returns the deliveries of a partition in the order of their offsets. */
   list(at: PartitionId): EarlierDelivery[] {
     if (this.#size === 0) return [];

@@ -21,11 +21,13 @@ import {
   type CoordinatorCaller,
 } from '@tidemark/client/internal';
 import { DeadlineTimer, formatStreamMember, TidemarkError, type Clock } from '@tidemark/core';
-import type { Trailer } from '@tidemark/grpc';
-import type { RecordGap } from '@tidemark/messages';
+import type { RecordAttempts, Trailer } from '@tidemark/grpc';
+import { errorDetail, type RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
 import { isRetriable, REQUEST_TIMEOUT_MS, RETRY_BACKOFF } from '../routed-calls.ts';
+import { AttemptReports, type Report } from './attempt-reports.ts';
 import type { ConsumerJoin, PausedPartitions } from './consumer-join.ts';
+import type { DeliveryLedger } from './delivery-ledger.ts';
 import { GroupCalls } from './group-calls.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { OffsetCommitter } from './offset-committer.ts';
@@ -33,11 +35,13 @@ import { MAX_DELIVERY_BYTES, OpenDeliveries } from './open-deliveries.ts';
 import { OwnedPartitions } from './owned-partitions.ts';
 import type { PartitionFeed } from './partition-feed.ts';
 import { PartitionShares } from './partition-shares.ts';
+import { PartitionWatch } from './partition-watch.ts';
 import { ProgressWatch } from './progress-watch.ts';
 import type { ReadingClient } from './reading-client.ts';
 import { NO_ROOM, RecordFeed, type RecordSink, type Room } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
-import { checkStartPartitions } from './start-position.ts';
+import { RetryNotes } from './retry-notes.ts';
+import { checkStartPartitions, partitionKey } from './start-position.ts';
 import type { SubscribedTopics } from './subscribed-topics.ts';
 
 /** Deliveries are charged in blocks of this size. The price of a consumer includes the first block. */
@@ -99,6 +103,10 @@ export class GroupConsumer implements RecordSink {
   readonly #offsets: GroupOffsets;
   readonly #committer: OffsetCommitter;
   readonly #progress: ProgressWatch;
+  readonly #partitionWatch: PartitionWatch | undefined;
+  /** These exist if the client counts attempts. */
+  readonly #notes: RetryNotes | undefined;
+  readonly #reports: AttemptReports | undefined;
   readonly #commitTimer: DeadlineTimer;
   readonly #joining: Promise<void>;
   #onMember: (() => void) | undefined;
@@ -131,6 +139,16 @@ export class GroupConsumer implements RecordSink {
     this.#feed = feed;
     this.#deliveries = deliveries;
     this.#shares = new PartitionShares(deliveries, join);
+    const randomId = newMemberId(client.calls.random);
+    const { ownerId = randomId, streamNumber, minRecords } = join;
+    const commit = (): Promise<void> => this.#committer.commit();
+    const refresh = (): Promise<void> => this.#committer.refresh();
+    const notes = join.countsAttempts
+      ? new RetryNotes({ client, ownerId, minRecords, commit, onReady: () => feed.wake() })
+      : undefined;
+    const onTimedOut = (ledger: DeliveryLedger, delayMs: number): void => this.#timeOut(ledger, delayMs);
+    this.#notes = notes;
+    this.#reports = notes && new AttemptReports({ client, outbox, deliveries, notes, onTimedOut });
     this.#partitions = new OwnedPartitions({
       client,
       outbox,
@@ -138,14 +156,19 @@ export class GroupConsumer implements RecordSink {
       deliveries,
       processingTimeoutMs: timeoutMs,
       offsets: () => this.#offsets,
+      notes,
+      commit,
+      decline: (at, delayMs) => this.#membership.decline(at, delayMs),
     });
-    this.#membership = this.#createMembership(calls, clock);
+    const memberId = formatStreamMember({ ownerId, streamNumber }, randomId.slice(0, 6));
+    this.#membership = this.#createMembership(memberId, calls, clock);
     this.#offsets = new GroupOffsets(client, groupId, calls, this.#membership);
     this.#committer = new OffsetCommitter({
       client,
       outbox,
       deliveries,
       offsets: this.#offsets,
+      notes,
       onStored: () => this.#onProgress(),
     });
     this.#commitTimer = new DeadlineTimer(clock, () => void this.#committer.commit());
@@ -153,10 +176,18 @@ export class GroupConsumer implements RecordSink {
       clock: listening,
       timeoutMs,
       deliveries,
-      refresh: () => this.#committer.refresh(),
+      refresh,
       onWarning: (error) => outbox.warn(error),
       onTimeout: options.onExpelled,
     });
+    if (join.partitionTimeoutMs !== undefined)
+      this.#partitionWatch = new PartitionWatch({
+        clock: listening,
+        timeoutMs: join.partitionTimeoutMs,
+        deliveries,
+        refresh,
+        onTimeout: (ledger) => this.#onPartitionTimeout(ledger),
+      });
     this.#joining = client.supervise(this.#join());
   }
 
@@ -182,8 +213,14 @@ export class GroupConsumer implements RecordSink {
 
   /** Takes back records of recalled partitions. */
   release(ids: readonly Delivery[]): void {
-    this.#deliveries.release(ids, (at) => this.#partitions.isRecalled(at));
+    for (const ledger of this.#deliveries.release(ids, (at) => this.#partitions.isRecalled(at)))
+      this.#notes?.release(ledger, ledger.position.offset);
     this.#onProgress();
+  }
+
+  /** Requires `count_attempts`. Throws THROTTLING_QUOTA_EXCEEDED if too many reports have no response yet. */
+  report(report: Report): void {
+    this.#reports!.add(report);
   }
 
   /** Replaces the set of paused partitions. */
@@ -216,11 +253,17 @@ export class GroupConsumer implements RecordSink {
   }
 
   roomOf(partition: PartitionFeed, taken: Room): Room {
-    return this.#shares.roomOf(this.#deliveries.ledger(partition)!, taken);
+    const ledger = this.#deliveries.ledger(partition)!;
+    return this.#notes?.admits(ledger, partition) === false ? NO_ROOM : this.#shares.roomOf(ledger, taken);
   }
 
   isStuck(partition: PartitionFeed): boolean {
-    return this.#shares.isStuck(this.#deliveries.ledger(partition)!, this.#sendingMs);
+    const ledger = this.#deliveries.ledger(partition)!;
+    return this.#notes?.isDelayed(ledger) === true || this.#shares.isStuck(ledger, this.#sendingMs);
+  }
+
+  attemptsOf(partition: PartitionFeed, offset: number): RecordAttempts | undefined {
+    return this.#notes?.attemptsOf(this.#deliveries.ledger(partition)!, offset);
   }
 
   get trailerBytes(): number {
@@ -228,6 +271,7 @@ export class GroupConsumer implements RecordSink {
   }
 
   deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): RecordIdWriter | undefined {
+    this.#notes?.onDelivered(this.#deliveries.ledger(partition)!, record.offset);
     return this.#deliveries.deliver(partition, record, bytes, this.#sendingMs);
   }
 
@@ -238,8 +282,10 @@ export class GroupConsumer implements RecordSink {
   onGap(gap: RecordGap, partition: PartitionFeed): void {
     this.#partitions.announce();
     this.#options.outbox.send({ gap });
-    if (gap.reason === 'GAP_REASON_TRUNCATED') this.#deliveries.onTruncated(partition);
-    else this.#deliveries.onMoved(partition);
+    if (gap.reason === 'GAP_REASON_TRUNCATED') {
+      this.#deliveries.onTruncated(partition);
+      this.#notes?.onTruncated(this.#deliveries.ledger(partition)!, partition.offset);
+    } else this.#deliveries.onMoved(partition);
     void this.#committer.commit();
   }
 
@@ -250,8 +296,10 @@ export class GroupConsumer implements RecordSink {
   onIdle(): void {
     if (this.#shares.update(this.#options.client.context.publicCalls.listening.monotonicMs()))
       this.#feed.wake();
+    this.#reports?.update();
     this.#partitions.update();
     this.#progress.update();
+    this.#partitionWatch?.update();
     this.#payFor(this.#deliveries.totals.heapBytes);
     const due = this.#deliveries.ledgers.filter((ledger) => ledger.isDue);
     if (due.some(({ count }) => count > 0)) this.#commitSoon();
@@ -271,8 +319,8 @@ export class GroupConsumer implements RecordSink {
 
   /** Stops sending records, and resolves when the acknowledgements so far are stored. */
   async flush(): Promise<void> {
-    this.#feed.close();
-    this.#progress.close();
+    this.#stopSending();
+    this.#reports?.update();
     await this.#committer.commit();
   }
 
@@ -283,6 +331,12 @@ export class GroupConsumer implements RecordSink {
   async flushEarlier(): Promise<void> {
     if (this.#deliveries.earlier.size > 0) await this.#joining.then(() => this.#partitions.whenStarted());
     await this.#committer.commit();
+  }
+
+  /** Stores that the client leaves without a crash, so that its records use no attempt. */
+  async handOver(): Promise<void> {
+    this.#reports?.update();
+    await this.#notes?.handOver();
   }
 
   /** Tells the client that other members get its partitions and unacknowledged records. */
@@ -297,11 +351,33 @@ export class GroupConsumer implements RecordSink {
   async close(leaves: boolean): Promise<void> {
     const canResume = this.#unregister !== undefined || this.#options.join.instanceId !== undefined;
     this.#isClosed = true;
-    this.#feed.close();
-    this.#progress.close();
+    this.#stopSending();
     this.#commitTimer.cancel();
     this.#unregister?.();
     await this.#membership.close('the stream has ended', LEAVE_TIMEOUT_MS, leaves || !canResume);
+  }
+
+  #stopSending(): void {
+    this.#feed.close();
+    this.#progress.close();
+    this.#partitionWatch?.close();
+    this.#notes?.stop();
+  }
+
+  #timeOut(ledger: DeliveryLedger, delayMs: number): void {
+    void this.#options.client.supervise(this.#partitions.timeOut(ledger, delayMs));
+  }
+
+  /** Unlike other warnings, this one is never dropped, because it is the only explanation of the loss. */
+  #onPartitionTimeout(ledger: DeliveryLedger): void {
+    const { outbox, join } = this.#options;
+    const offset = ledger.oldestUnacknowledgedOffset!;
+    const text =
+      `the consumer has acknowledged nothing of ${partitionKey(ledger.position)} for ${join.partitionTimeoutMs!} ms while it had offset ${offset}, ` +
+      'so it loses that partition; raise join.partition_timeout_ms if a record takes longer';
+    outbox.send({ warning: errorDetail('REQUEST_TIMED_OUT', text) }, text.length);
+    this.#notes?.change(ledger, (state) => state.end(offset, state.usedAttempts(offset) + 1, 0));
+    this.#timeOut(ledger, 0);
   }
 
   /** Sets the charge for the entries of uncommitted records. Returns the error if they do not fit. */
@@ -334,6 +410,7 @@ export class GroupConsumer implements RecordSink {
 
   #onProgress(): void {
     if (this.#isClosed) return;
+    this.#notes?.restore();
     if (this.#blocked === undefined) this.#feed.onRoom();
     else if (this.#deliveries.totals.count === 0) this.#options.onExpelled(this.#blocked);
     else this.onIdle();
@@ -387,7 +464,7 @@ export class GroupConsumer implements RecordSink {
   }
 
   #sendToken(memberId: string): void {
-    const { client, outbox, topics } = this.#options;
+    const { client, outbox, topics, join } = this.#options;
     const { clusterId, self: brokerId } = client.context;
     const member = {
       groupId: this.groupId,
@@ -397,10 +474,10 @@ export class GroupConsumer implements RecordSink {
       topics: topics.known,
     };
     const resumeToken = consumerToken.encode(clusterId, member);
-    outbox.send({ joined: { resumeToken } }, resumeToken.length);
+    outbox.send({ joined: { resumeToken, countsAttempts: join.countsAttempts } }, resumeToken.length);
   }
 
-  #createMembership(calls: CoordinatorCaller, clock: Clock): ConsumerMembership {
+  #createMembership(memberId: string, calls: CoordinatorCaller, clock: Clock): ConsumerMembership {
     const { client, join } = this.#options;
     const { random } = client.calls;
     const identity = {
@@ -408,8 +485,6 @@ export class GroupConsumer implements RecordSink {
       instanceId: this.#instanceId,
       clientId: client.caller.clientId,
     };
-    const randomId = newMemberId(random);
-    const { ownerId = randomId, streamNumber } = join;
     return new ConsumerMembership({
       settings: { ...GROUP_SETTINGS, ...identity },
       clock,
@@ -418,7 +493,7 @@ export class GroupConsumer implements RecordSink {
       holder: this.#partitions,
       subscription: fixedSubscription(join.topics),
       hosted: {
-        memberId: formatStreamMember({ ownerId, streamNumber }, randomId.slice(0, 6)),
+        memberId,
         sessionTimeoutMs: join.resumeTimeoutMs,
         resumes: join.resumes,
         onHeartbeat: (assignment) => {

@@ -14,6 +14,9 @@ import { REQUEST_TIMEOUT_MS } from '../routed-calls.ts';
 import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
 import { EARLIEST, findStart, partitionKey, type Start } from './start-position.ts';
 
+/** A position with the metadata of its commit. */
+export type CommittedPosition = PartitionPosition & { readonly metadata: string };
+
 type Condition = Pick<CommitOffsetsRequest, 'forwardOnly' | 'ifAbsent'>;
 
 /**
@@ -63,11 +66,16 @@ export class GroupOffsets {
    * Returns the committed position of a partition, after waiting for any open transaction that may change it.
    * If no offset exists, the earliest offset is committed first.
    */
-  async position(at: PartitionRef): Promise<PartitionPosition> {
+  async position(at: PartitionRef): Promise<CommittedPosition> {
     for (;;) {
       const { committed } = await this.#stable.find(at);
       if (committed !== undefined)
-        return { ...at, offset: committed.offset, leaderEpoch: committed.leaderEpoch };
+        return {
+          ...at,
+          offset: committed.offset,
+          leaderEpoch: committed.leaderEpoch,
+          metadata: committed.metadata,
+        };
       await this.commit(await findStart(this.#client, EARLIEST, [at], this.#groupId), { ifAbsent: true });
     }
   }
@@ -78,7 +86,7 @@ export class GroupOffsets {
    */
   async stablePositions(
     wanted: readonly PartitionRef[],
-  ): Promise<readonly (PartitionPosition | undefined)[]> {
+  ): Promise<readonly (CommittedPosition | undefined)[]> {
     const offsets = await this.#request(wanted, true).catch((thrown: unknown) => {
       if (thrown instanceof TidemarkError) return [];
       throw thrown;
@@ -92,7 +100,8 @@ export class GroupOffsets {
         found.offset < 0
       )
         return undefined;
-      return { topic, topicId, partition, offset: found.offset, leaderEpoch: found.leaderEpoch ?? -1 };
+      const { offset, metadata } = found;
+      return { topic, topicId, partition, offset, leaderEpoch: found.leaderEpoch ?? -1, metadata };
     });
   }
 
@@ -100,7 +109,10 @@ export class GroupOffsets {
     return (await this.#fetch(partitions)).filter(({ offset }) => offset >= 0);
   }
 
-  async commit(positions: readonly PartitionPosition[], condition: Condition): Promise<void> {
+  async commit(
+    positions: readonly (PartitionPosition & { readonly metadata?: string })[],
+    condition: Condition,
+  ): Promise<void> {
     if (positions.length === 0) return;
     // Capture the member ID and epoch once, so that retries reuse them. A retry with a newer epoch could
     // overwrite an offset that another owner or an operator's reset has stored in between.
@@ -111,10 +123,10 @@ export class GroupOffsets {
       groupId: this.#groupId,
       memberId: identity.memberId,
       generationId: identity.generation,
-      offsets: positions.map(({ topic, topicId, partition, offset, leaderEpoch }) =>
+      offsets: positions.map(({ topic, topicId, partition, offset, leaderEpoch, metadata = '' }) =>
         leaderEpoch < 0
-          ? { topic, topicId, partition, offset }
-          : { topic, topicId, partition, offset, leaderEpoch },
+          ? { topic, topicId, partition, offset, metadata }
+          : { topic, topicId, partition, offset, leaderEpoch, metadata },
       ),
     };
     const response = await this.#calls.call(groupService.CommitOffsets, () => request, this.#callOptions());

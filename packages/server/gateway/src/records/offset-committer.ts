@@ -9,12 +9,14 @@ import type { GroupOffsets } from './group-offsets.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
 import type { LogPosition, PartitionPosition, ReadingClient } from './reading-client.ts';
 import type { RecordOutbox } from './record-outbox.ts';
+import type { RetryNotes } from './retry-notes.ts';
 
 export interface CommitterOptions {
   readonly client: ReadingClient;
   readonly outbox: RecordOutbox;
   readonly offsets: GroupOffsets;
   readonly deliveries: OpenDeliveries;
+  readonly notes: RetryNotes | undefined;
   readonly onStored: () => void;
 }
 
@@ -105,20 +107,24 @@ export class OffsetCommitter {
   }
 
   async #commitDue(): Promise<void> {
-    const { offsets, deliveries } = this.#options;
+    const { offsets, deliveries, notes } = this.#options;
     for (const ledger of deliveries.ledgers)
       if (ledger.truncatedTo !== undefined) await this.#rewind(ledger, ledger.truncatedTo);
-    const ledgers = new Set(deliveries.ledgers);
-    const positions = [...ledgers].flatMap((ledger) => {
+    const positions = new Map<DeliveryLedger, PartitionPosition>();
+    for (const ledger of deliveries.ledgers) {
       const due = ledger.due();
-      return due === undefined ? [] : [locate(ledger, due)];
-    });
+      if (due !== undefined) positions.set(ledger, locate(ledger, due));
+    }
+    const noted = notes?.prepare(positions.keys());
+    for (const [ledger, position] of noted?.positions ?? []) positions.set(ledger, position);
     // Use `forwardOnly` so that this commit cannot undo a higher offset that a transaction of the client
     // committed through another broker.
-    await offsets.commit(positions, { forwardOnly: true });
+    await offsets.commit([...positions.values()], { forwardOnly: true });
     // Ignore a partition that was lost and assigned again during the commit. It has a new ledger, to which
     // this result does not apply.
-    deliveries.onStored(positions.filter((position) => ledgers.has(deliveries.ledger(position)!)));
+    const current = [...positions].filter(([ledger, position]) => deliveries.ledger(position) === ledger);
+    deliveries.onStored(current.map(([, position]) => position));
+    noted?.onStored();
   }
 
   /**

@@ -124,20 +124,25 @@ export class OpenDeliveries {
    * Creates the ledger of a newly assigned partition. `kept` lists the records from `committedOffset` up to
    * `position` that the client received on an earlier stream, and that are therefore not sent again.
    */
-  open(position: PartitionPosition, committedOffset: number, kept: readonly EarlierDelivery[]): void {
+  open(
+    position: PartitionPosition,
+    committedOffset: number,
+    kept: readonly EarlierDelivery[],
+  ): DeliveryLedger {
     invariant(this.ledger(position) === undefined, 'a partition has one ledger');
     const ledger = new DeliveryLedger(position, committedOffset);
     const ofTopic = this.#ledgers.get(position.topicId) ?? new Map<number, DeliveryLedger>();
     this.#ledgers.set(position.topicId, ofTopic.set(position.partition, ledger));
     this.partitionCount += 1;
     if (!ledger.isIdle) this.#active.add(ledger);
-    if (this.earlier.size === 0) return;
+    if (this.earlier.size === 0) return ledger;
     // Prefer the current entry in `earlier`, because the client may have acknowledged the record since `kept`
     // was computed.
     for (const each of kept) this.#keep(ledger, this.earlier.take(each, each.offset) ?? each);
     for (const each of this.earlier.takePartition(position))
       this.#respondToEarlier(each.offset < committedOffset ? 'acknowledged' : 'lost', each);
     this.#responses.flush();
+    return ledger;
   }
 
   close(at: PartitionRef): void {
@@ -222,9 +227,11 @@ export class OpenDeliveries {
 
   /**
    * Takes back the named records and all later ones, in the partitions for which `isRecalled` is true. IDs
-   * that name no open record are ignored, because their partition may have been lost meanwhile.
+   * that name no open record are ignored, because their partition may have been lost meanwhile. Returns the
+   * ledgers that were rewound.
    */
-  release(ids: readonly Delivery[], isRecalled: (at: PartitionRef) => boolean): void {
+  release(ids: readonly Delivery[], isRecalled: (at: PartitionRef) => boolean): DeliveryLedger[] {
+    const rewound: DeliveryLedger[] = [];
     const byLedger = new Map<DeliveryLedger, DeliveryRange[]>();
     for (const range of ids.flatMap(rangesOf)) {
       const ledger = this.ledger(range);
@@ -235,11 +242,24 @@ export class OpenDeliveries {
     for (const [ledger, ranges] of byLedger) {
       const first = ledger.firstReleasable(ranges);
       if (first === undefined) continue;
-      this.#abandon(ledger, first.offset);
-      ledger.rewind(first);
-      // A later ID of a released record must not pass for one of an earlier stream.
-      this.#inherited?.delete(partitionIdKey(first));
+      this.takeBack(ledger, first);
+      rewound.push(ledger);
     }
+    return rewound;
+  }
+
+  /** Takes back the unacknowledged record `first` and all later ones. The partition's feed must be closed. */
+  takeBack(ledger: DeliveryLedger, first: RecordDelivery): void {
+    this.#abandon(ledger, first.offset);
+    ledger.rewind(first);
+    // A later ID of a released record must not pass for one of an earlier stream.
+    this.#inherited?.delete(partitionIdKey(first));
+    this.#responses.flush();
+  }
+
+  /** Tells the client that it no longer holds these records. */
+  respondLost(ids: readonly RecordDelivery[]): void {
+    for (const id of ids) this.#responses.add('lost', id);
     this.#responses.flush();
   }
 

@@ -13,13 +13,15 @@ import type { AssignmentHandler } from '@tidemark/client/internal';
 import { invariant, type TopicId } from '@tidemark/core';
 import type { RecordPosition } from '@tidemark/messages';
 import { NONE_PAUSED, type PausedPartitions } from './consumer-join.ts';
+import type { DeliveryLedger } from './delivery-ledger.ts';
 import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
-import type { GroupOffsets } from './group-offsets.ts';
+import type { CommittedPosition, GroupOffsets } from './group-offsets.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
 import { PartitionFeed } from './partition-feed.ts';
-import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
+import type { PartitionRef, ReadingClient } from './reading-client.ts';
 import type { RecordFeed } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
+import type { RetryNotes } from './retry-notes.ts';
 import { RevocationDeadline } from './revocation-deadline.ts';
 
 export interface OwnedPartitionsOptions {
@@ -29,6 +31,11 @@ export interface OwnedPartitionsOptions {
   readonly deliveries: OpenDeliveries;
   readonly processingTimeoutMs: number;
   readonly offsets: () => Pick<GroupOffsets, 'position' | 'stablePositions'>;
+  readonly notes: RetryNotes | undefined;
+  /** Resolves when the acknowledgements and notes so far are stored, or the stream has failed. */
+  readonly commit: () => Promise<void>;
+  /** See `ConsumerMembership.decline`. */
+  readonly decline: (at: TopicPartition, delayMs: number) => Promise<void>;
 }
 
 /** A partition that the group has assigned to this member, now or until recently. */
@@ -69,6 +76,8 @@ export class OwnedPartitions implements AssignmentHandler {
   #paused = NONE_PAUSED;
   /** The recalled partitions that continue when the client holds none of their records. */
   #unpaused: Set<Assigned> | undefined;
+  /** The partitions that have timed out, and that the member still owns. They are not read again. */
+  #timedOut: Set<Assigned> | undefined;
   #revocation: Revocation | undefined;
   /** The size of the latest assignment. Revoked partitions are owned a little longer. */
   #assignedCount = 0;
@@ -96,6 +105,27 @@ export class OwnedPartitions implements AssignmentHandler {
     for (const entry of this.#owned) if (isIn(before, entry) !== isIn(paused, entry)) this.#steer(entry);
     this.announce();
     this.#options.feed.wake();
+  }
+
+  /**
+   * Takes a partition and its unacknowledged records from the client, and asks the group to give it to
+   * another member. The client learns of that when the coordinator rejects its transactions for the
+   * partition.
+   */
+  async timeOut(ledger: DeliveryLedger, delayMs: number): Promise<void> {
+    const { feed, deliveries, notes, commit, decline } = this.#options;
+    const entry = this.#find(ledger.position)!;
+    const { reading } = entry;
+    invariant(reading instanceof PartitionFeed, 'a partition with a ledger has a feed');
+    (this.#timedOut ??= new Set()).add(entry);
+    this.#unpaused?.delete(entry);
+    feed.remove(reading);
+    deliveries.takeBack(ledger, ledger.oldestUnacknowledged!);
+    notes?.release(ledger, 0);
+    // The next owner must find the attempt, and the acknowledgements before it.
+    await commit();
+    if (entry.reading === reading) await decline(entry, delayMs);
+    if (entry.reading === reading) this.#end([entry], true);
   }
 
   /** Call this after sending `joined`, and whenever a subscribed topic has changed. */
@@ -182,7 +212,7 @@ export class OwnedPartitions implements AssignmentHandler {
   }
 
   async revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
-    const { deliveries, processingTimeoutMs } = this.#options;
+    const { deliveries, notes, processingTimeoutMs } = this.#options;
     const revoked = new Set(partitions.map((each) => this.#find(each)!));
     const deadline = new RevocationDeadline(deliveries.window, processingTimeoutMs, this.#nowMs());
     const finished = new Promise<void>((resolve) => {
@@ -192,11 +222,13 @@ export class OwnedPartitions implements AssignmentHandler {
     this.update();
     try {
       await unlessAborted(finished, signal);
+      const ledgers = [...revoked].flatMap(({ reading }) => (reading && deliveries.ledger(reading)) ?? []);
+      if (notes !== undefined) await unlessAborted(notes.handOver(ledgers), signal);
     } finally {
       this.#revocation = undefined;
     }
     const owned = [...revoked].filter(({ isOwned }) => isOwned);
-    const overdue = owned.filter((each) => !this.#isFinished(each));
+    const overdue = owned.filter((each) => this.#hasTimedOut(each) || !this.#isFinished(each));
     this.#end(overdue, true);
     this.#disown(owned, false);
   }
@@ -227,6 +259,10 @@ export class OwnedPartitions implements AssignmentHandler {
     return this.#assigned.get(topic)?.get(partition);
   }
 
+  #hasTimedOut(entry: Assigned): boolean {
+    return this.#timedOut?.has(entry) === true;
+  }
+
   #note({ topic, partition, topicId }: TopicPartition & { readonly topicId: string }): Assigned {
     const ofTopic = this.#assigned.get(topic) ?? new Map<number, Assigned>();
     // All partitions of a topic share its strings, instead of keeping those of the response.
@@ -246,7 +282,10 @@ export class OwnedPartitions implements AssignmentHandler {
   }
 
   #disown(partitions: readonly Assigned[], lost: boolean): void {
-    for (const each of partitions) each.isOwned = false;
+    for (const each of partitions) {
+      each.isOwned = false;
+      this.#timedOut?.delete(each);
+    }
     this.#owned = this.#owned.filter(({ isOwned }) => isOwned);
     this.#end(partitions, lost);
     this.#charge();
@@ -273,7 +312,7 @@ export class OwnedPartitions implements AssignmentHandler {
   #steer(entry: Assigned): void {
     const { feed, deliveries } = this.#options;
     const { reading } = entry;
-    if (!(reading instanceof PartitionFeed)) return;
+    if (!(reading instanceof PartitionFeed) || this.#hasTimedOut(entry)) return;
     const ledger = deliveries.ledger(reading)!;
     const isRevoked = this.#revocation?.partitions.has(entry) === true;
     const isPaused = isIn(this.#paused, entry);
@@ -327,8 +366,12 @@ export class OwnedPartitions implements AssignmentHandler {
     const isCurrent = ({ topic, topicId }: Assigned): boolean => topicId === client.topicId(topic);
     const isOutdated = (each: Assigned): boolean =>
       each.reading !== undefined && !(isCurrent(each) && each.reading.topicId === each.topicId);
-    this.#end(this.#owned.filter(isOutdated), true);
-    const added = this.#owned.filter((each) => each.reading === undefined && isCurrent(each));
+    const outdated = this.#owned.filter(isOutdated);
+    this.#end(outdated, true);
+    for (const entry of outdated) this.#timedOut?.delete(entry);
+    const added = this.#owned.filter(
+      (each) => each.reading === undefined && isCurrent(each) && !this.#hasTimedOut(each),
+    );
     for (const entry of added)
       entry.reading = { topic: entry.topic, partition: entry.partition, topicId: entry.topicId };
     if (added.length > 0) this.#track(client.whileStarting(added.length, () => this.#beginAll(added)));
@@ -378,8 +421,8 @@ export class OwnedPartitions implements AssignmentHandler {
     if (entry.reading === at) this.#open(entry, committed, kept);
   }
 
-  #open(entry: Assigned, committed: PartitionPosition, kept: readonly EarlierDelivery[]): void {
-    const { feed, deliveries } = this.#options;
+  #open(entry: Assigned, committed: CommittedPosition, kept: readonly EarlierDelivery[]): void {
+    const { feed, deliveries, notes } = this.#options;
     const last = kept.at(-1);
     const reading = feed.add(
       last === undefined
@@ -387,20 +430,23 @@ export class OwnedPartitions implements AssignmentHandler {
         : { ...committed, offset: last.offset + 1, leaderEpoch: last.leaderEpoch },
     );
     entry.reading = reading;
-    deliveries.open(reading, committed.offset, kept);
+    const ledger = deliveries.open(reading, committed.offset, kept);
+    notes?.open(ledger, committed);
     this.#unannounced.push({ topic: entry.topic, partition: entry.partition, offset: reading.offset });
     this.#steer(entry);
   }
 
   #end(partitions: readonly Assigned[], lost: boolean): void {
-    const { feed, deliveries, outbox } = this.#options;
+    const { feed, deliveries, notes, outbox } = this.#options;
     const positions: RecordPosition[] = [];
     this.announce();
     for (const entry of partitions) {
       const { topic, partition, reading } = entry;
       if (reading === undefined) continue;
       if (reading instanceof PartitionFeed) {
-        positions.push({ topic, partition, offset: deliveries.ledger(reading)!.committedOffset });
+        const ledger = deliveries.ledger(reading)!;
+        positions.push({ topic, partition, offset: ledger.committedOffset });
+        notes?.close(ledger);
         feed.remove(reading);
       }
       deliveries.close(reading);

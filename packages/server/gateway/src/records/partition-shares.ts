@@ -76,8 +76,8 @@ export class PartitionShares {
   }
 
   /** Returns true if the client is not expected to finish the records of this partition soon. */
-  isStuck({ runs, openSinceMs }: DeliveryLedger, nowMs: number): boolean {
-    return runs[0]?.standing === 'paused' || nowMs >= openSinceMs + this.#deliveries.window.workMs;
+  isStuck({ isPaused, openSinceMs }: DeliveryLedger, nowMs: number): boolean {
+    return isPaused || nowMs >= openSinceMs + this.#deliveries.window.workMs;
   }
 
   /** Returns the part of that room which a partition may use, after the message has `taken` some. */

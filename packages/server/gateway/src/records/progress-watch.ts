@@ -98,7 +98,7 @@ export class ProgressWatch {
   #timeoutError(): TidemarkError {
     const { deliveries, timeoutMs } = this.#options;
     const { position, oldestUnacknowledgedOffset: offset } = deliveries.ledgers.find(
-      (each) => each.openCount > 0 && each.runs[0]!.standing !== 'paused',
+      (each) => each.openCount > 0 && !each.isPaused,
     )!;
     return new TidemarkError(
       'REQUEST_TIMED_OUT',

@@ -6,7 +6,14 @@
 import { longWork } from '@tidemark/api';
 import type { LongWork } from '@tidemark/async';
 import { releaseBytes, type TidemarkError } from '@tidemark/core';
-import { ReceivedRecordsWriter, receivedRecordBytes, type IdBytes, type Trailer } from '@tidemark/grpc';
+import {
+  ATTEMPTS_BYTES,
+  ReceivedRecordsWriter,
+  receivedRecordBytes,
+  type IdBytes,
+  type RecordAttempts,
+  type Trailer,
+} from '@tidemark/grpc';
 import { errorDetail, type RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
 import type { PartitionFeed } from './partition-feed.ts';
@@ -39,6 +46,8 @@ export interface RecordSink {
   roomOf?(partition: PartitionFeed, taken: Room): Room;
   /** Returns true if a partition without room is not expected to get any soon. */
   isStuck?(partition: PartitionFeed): boolean;
+  /** Returns what is known of earlier attempts of a record, if anything. */
+  attemptsOf?(partition: PartitionFeed, offset: number): RecordAttempts | undefined;
   /** Returns the delivery ID of a record that is about to be sent, or undefined to leave the record out. */
   deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): IdBytes | undefined;
   /** Called after the last `deliver` of a message, even if that has no records. */
@@ -370,7 +379,8 @@ export class RecordFeed implements FetchListener {
       const record = this.#peek(partition);
       if (record === undefined) break;
       const headers = record.headerCount === 0 ? NO_HEADERS : record.headers();
-      const bytes = receivedRecordBytes(partition.topic, record, headers);
+      const attempts = this.#sink.attemptsOf?.(partition, record.offset);
+      const bytes = receivedRecordBytes(partition.topic, record, headers) + (attempts ? ATTEMPTS_BYTES : 0);
       if (writer.count > 0 && writer.sizeBytes + bytes + this.#sink.trailerBytes > maxBytes) return false;
       const isOversized = bytes > maxBytes;
       const id = this.#sink.deliver(partition, record, isOversized ? 0 : bytes);
@@ -379,8 +389,8 @@ export class RecordFeed implements FetchListener {
         const neededBytes =
           bytes + Math.max(tokenBytes, maxTokenBytes(this.#client.partitionCount(partition.topic)));
         this.#warnOfOmission(partition, neededBytes);
-        writer.addOmitted(id, record, neededBytes);
-      } else if (id !== undefined) writer.add(id, record, headers);
+        writer.addOmitted(id, record, neededBytes, attempts);
+      } else if (id !== undefined) writer.add(id, record, headers, attempts);
       this.#deliveredBytes += bytes;
       partition.advance(record);
       if (partition.record === undefined) this.#inflatedBytes -= partition.batches!.inflatedBytes;

@@ -33,11 +33,12 @@ export function checkConditionalCommit(
 }
 
 /**
- * Checks that the member owns all partitions of the commit. The member epoch is not compared: if the member
- * has lost a partition and regained it, the check of the expected offset shows whether another member has
- * processed the records meanwhile.
+ * Checks that the member owns all partitions of the commit, and has declined none. The member epoch is not
+ * compared: if the member has lost a partition and regained it, the check of the expected offset shows
+ * whether another member has processed the records meanwhile.
  */
-function checkOwner({ state }: LiveGroup, request: CommitOffsetsRequest): Failure | undefined {
+function checkOwner(live: LiveGroup, request: CommitOffsetsRequest): Failure | undefined {
+  const { state } = live;
   const { groupId, memberId, instanceId, offsets } = request;
   const holder = instanceId === undefined ? memberId : state.staticMembers.get(instanceId);
   const member = `Member ${instanceId ?? memberId} of group ${groupId}`;
@@ -48,7 +49,7 @@ function checkOwner({ state }: LiveGroup, request: CommitOffsetsRequest): Failur
   const { assigned, revoking } = state.current(holder);
   for (const { topic, topicId, partition } of offsets) {
     const key = topicId && partitionKey(topicId, partition);
-    if (key === undefined || !(assigned.has(key) || revoking.has(key)))
+    if (key === undefined || !(assigned.has(key) || revoking.has(key)) || live.declinesOf(holder).has(key))
       return failure('FENCED_MEMBER_EPOCH', `${member} does not own ${partitionName(topic, partition)}.`);
   }
   return undefined;

@@ -11,6 +11,7 @@ import { addShareGroupPartitions } from '../share/share-group-partitions.ts';
 import type { StoredConsumer } from './consumer-group-record.ts';
 import { STATIC_LEFT_EPOCH } from './consumer-group.ts';
 import { JOIN_EPOCH, LEAVE_EPOCH, type ConsumerHeartbeatResponse } from './consumer-request.ts';
+import { updateDeclines } from './declined-partitions.ts';
 import {
   failWaitingHeartbeat,
   reconcileMember,
@@ -88,6 +89,7 @@ function report(
     maybeBumpGroupEpoch(live, isNew ? { type, memberId, clientReason: undefined } : undefined, context);
     addShareGroupPartitions(live, false, context);
   }
+  decline(live, request, context);
   failWaitingHeartbeat(live, memberId, session, context, SUPERSEDED);
   session.deadlineMs =
     context.time.nowMs + live.sessionTimeoutMs(memberId, context.settings.consumer.sessionTimeoutMs);
@@ -101,6 +103,21 @@ function report(
   // Most heartbeats change nothing, so the other members need not be looked at.
   if (context.records.length > 0 || reconcileMember(live, memberId, session, context))
     reconcileGroup(live, context);
+}
+
+/** Starts a new epoch if the member has declined other partitions than before. */
+function decline(live: LiveGroup, request: ConsumerHeartbeatRequest, context: ConsumerContext): void {
+  const {
+    memberId,
+    memberEpoch,
+    declined = memberEpoch === JOIN_EPOCH ? NO_PARTITIONS : undefined,
+  } = request;
+  if (declined === undefined) return;
+  const session = live.session(memberId);
+  const declines = updateDeclines(session.declines, declined, context.time.nowMs);
+  if (declines === session.declines) return;
+  session.declines = declines;
+  maybeBumpGroupEpoch(live, { type: 'partitionsDeclined', memberId }, context);
 }
 
 /** The member counts as the owner of all its partitions until it reports otherwise. */

@@ -42,6 +42,8 @@ export interface ConsumerHeartbeat {
   readonly assignor: string | undefined;
   /** The partitions that the member owns. */
   readonly owned: PartitionSet | undefined;
+  /** The partitions that the group should give to other members. A join without them declines none. */
+  readonly declined?: PartitionSet | undefined;
   /** How long the response may wait for a new assignment. 0 responds at once. */
   readonly maxWaitMs: number;
   /** Undefined if clients are not authenticated. */

@@ -13,6 +13,7 @@ import { simpleAssignor } from '../share/simple-assignor.ts';
 import type { ClassicMetadata } from './consumer-group-record.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import type { ConsumerHeartbeatResponse } from './consumer-request.ts';
+import { avoidDeclined } from './declined-partitions.ts';
 import type { ConsumerContext, ConsumerSession, LiveGroup, WaitingHeartbeat } from './live-group.ts';
 import { parsePartitionKey, type PartitionKey, type PartitionSet } from './partition-key.ts';
 import { rangeServerAssignor } from './range-assignor.ts';
@@ -89,8 +90,11 @@ function assign(live: LiveGroup, context: ConsumerContext): void {
     return { memberId, instanceId: member.instanceId, rack: member.rack, topics: names, previous };
   });
   const isReady = (partition: PartitionKey): boolean => state.isReady(partition);
-  const assigned = members.length === 0 ? [] : assignorOf(state).assign(members, topics, isReady);
-  for (const [memberId, partitions] of assigned) {
+  const assigned =
+    members.length === 0
+      ? new Map<MemberId, PartitionSet>()
+      : assignorOf(state).assign(members, topics, isReady);
+  for (const [memberId, partitions] of avoidDeclined(assigned, members, byId, (id) => live.declinesOf(id))) {
     if (isSame(partitions, state.target(memberId))) continue;
     live.write({ type: 'targetAssignment', groupId, memberId, value: partitions }, context);
   }

@@ -6,6 +6,7 @@ import type { GroupContext } from '../group-output.ts';
 import { RebalanceHistory } from '../rebalance-history.ts';
 import type { ConsumerGroupRecord } from './consumer-group-record.ts';
 import { type ConsumerGroup, STATIC_LEFT_EPOCH } from './consumer-group.ts';
+import { NO_DECLINES, type Declines } from './declined-partitions.ts';
 import type { PartitionSet } from './partition-key.ts';
 import type { PatternMatches } from './pattern-matches.ts';
 import type { TopicDirectory } from './topic-directory.ts';
@@ -43,6 +44,7 @@ export interface ConsumerSession {
    * any.
    */
   reported: PartitionSet | undefined;
+  declines: Declines;
   /** Undefined until this coordinator gets a heartbeat, and for members with the classic protocol. */
   access: MemberAccess | undefined;
   waiting: WaitingHeartbeat | undefined;
@@ -101,12 +103,17 @@ export class LiveGroup {
         deadlineMs: Infinity,
         revokeDeadlineMs: Infinity,
         reported: undefined,
+        declines: NO_DECLINES,
         access: undefined,
         waiting: undefined,
       };
       this.sessions.set(memberId, session);
     }
     return session;
+  }
+
+  declinesOf(memberId: MemberId): Declines {
+    return this.sessions.get(memberId)?.declines ?? NO_DECLINES;
   }
 
   sessionTimeoutMs(memberId: MemberId, groupTimeoutMs: number): number {

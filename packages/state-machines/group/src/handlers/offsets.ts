@@ -155,8 +155,9 @@ export function writeOffsets(
     if (producer === undefined) {
       context.records.push({ type: 'offset', groupId, topic, partition, value });
       // A skip or a forward-only commit must not take the group back behind the results of an open
-      // transaction.
-      const replacedTo = requested.skipFrom === undefined && !isForwardOnly ? Infinity : offset;
+      // transaction. At the same offset, the metadata of the later commit counts.
+      const replacedTo =
+        requested.skipFrom === undefined && !isForwardOnly ? Infinity : offset + Number(metadata !== '');
       context.records.push(...pending.tombstones(groupId, requested, replacedTo));
     } else {
       const { producerId, producerEpoch } = producer;

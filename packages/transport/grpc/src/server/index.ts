@@ -27,9 +27,11 @@ export { takeLongRequest, takeRequest } from './single-request.ts';
 export * from './share-fetch-codec.ts';
 export {
   receivedRecordBytes,
+  ATTEMPTS_BYTES,
   ReceivedRecordsWriter,
   type EncodedResponse,
   type IdBytes,
+  type RecordAttempts,
   type Trailer,
 } from './received-records-codec.ts';
 export { nodeEventLoop } from './node-event-loop.ts';

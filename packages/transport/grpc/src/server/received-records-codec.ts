@@ -36,6 +36,15 @@ export interface Trailer {
   readonly resumeToken?: Uint8Array;
 }
 
+/** The fields `used_attempts` and `suspect` of a record. */
+export interface RecordAttempts {
+  readonly usedAttempts: number;
+  readonly isSuspect: boolean;
+}
+
+/** An upper bound for the size of these fields, which `receivedRecordBytes` leaves out. */
+export const ATTEMPTS_BYTES = 8;
+
 type Headers = readonly { readonly key: string; readonly value: Uint8Array | null }[];
 
 /**
@@ -110,11 +119,11 @@ export class ReceivedRecordsWriter {
   }
 
   /** Copies the record, so its batch is not needed afterwards. */
-  add(id: IdBytes, record: RecordSource, headers: Headers): void {
+  add(id: IdBytes, record: RecordSource, headers: Headers, attempts?: RecordAttempts): void {
     const { source, keyLength, valueLength } = record;
     let restBytes = fieldBytes(keyLength) + fieldBytes(valueLength);
     for (const header of headers) restBytes += fieldBytes(headerBytes(header));
-    this.#begin(id, record, restBytes);
+    this.#begin(id, record, restBytes + attemptsBytes(attempts));
     if (keyLength >= 0) this.#writeContent(6, source, record.keyAt, keyLength);
     if (valueLength >= 0) this.#writeContent(7, source, record.valueAt, valueLength);
     for (const header of headers) {
@@ -123,12 +132,14 @@ export class ReceivedRecordsWriter {
       this.#writeContent(1, key, 0, key.length);
       if (header.value !== null) this.#writeContent(2, header.value, 0, header.value.length);
     }
+    if (attempts !== undefined) this.#writeAttempts(attempts);
   }
 
   /** Adds a record without its key, value and headers. */
-  addOmitted(id: IdBytes, record: RecordSource, omittedBytes: number): void {
-    this.#begin(id, record, 1 + varintBytes(omittedBytes));
+  addOmitted(id: IdBytes, record: RecordSource, omittedBytes: number, attempts?: RecordAttempts): void {
+    this.#begin(id, record, 1 + varintBytes(omittedBytes) + attemptsBytes(attempts));
     this.#at = writeInt(this.#bytes, this.#at, 9, omittedBytes);
+    if (attempts !== undefined) this.#writeAttempts(attempts);
   }
 
   /** The caller must release the result's `frame`. */
@@ -166,6 +177,11 @@ export class ReceivedRecordsWriter {
     this.#contentBytes += length;
   }
 
+  #writeAttempts({ usedAttempts, isSuspect }: RecordAttempts): void {
+    const bytes = this.#bytes;
+    this.#at = writeInt(bytes, writeInt(bytes, this.#at, 10, usedAttempts), 11, Number(isSuspect));
+  }
+
   #writeTrailer(field: number, value: Uint8Array): void {
     const bytes = this.#reserve(fieldBytes(value.length));
     this.#at = writeRange(bytes, writeLength(bytes, this.#at, field, value.length), value, 0, value.length);
@@ -196,6 +212,9 @@ function writeLength(target: Uint8Array, at: number, field: number, length: numb
   target[at] = field * 8 + WIRE_BYTES;
   return writeVarint(target, at + 1, length);
 }
+
+const attemptsBytes = (attempts: RecordAttempts | undefined): number =>
+  attempts === undefined ? 0 : 3 + varintBytes(attempts.usedAttempts);
 
 const headerBytes = ({ key, value }: Headers[number]): number =>
   fieldBytes(Buffer.byteLength(key)) + fieldBytes(value?.length ?? -1);

@@ -51,6 +51,7 @@ export const consumerGroupHeartbeat = defineRequest({
       resumes: request.resumes,
       sessionTimeoutMs: request.sessionTimeoutMs,
       owned: ownedPartitions === null ? undefined : keysOf(context, call, ownedPartitions),
+      declined: request.declinedPartitions ? keysOf(context, call, request.declinedPartitions) : undefined,
     });
   },
 });

@@ -104,6 +104,7 @@ const causes: Readonly<Record<Cause['type'], RebalanceCause>> = {
   syncTimedOut: 'REBALANCE_CAUSE_SYNC_TIMED_OUT',
   assignmentNotStored: 'REBALANCE_CAUSE_ASSIGNMENT_NOT_STORED',
   groupDowngraded: 'REBALANCE_CAUSE_GROUP_DOWNGRADED',
+  partitionsDeclined: 'REBALANCE_CAUSE_PARTITIONS_DECLINED',
   subscriptionChanged: 'REBALANCE_CAUSE_SUBSCRIPTION_CHANGED',
   revocationTimedOut: 'REBALANCE_CAUSE_REVOCATION_TIMED_OUT',
   topicsChanged: 'REBALANCE_CAUSE_TOPICS_CHANGED',

@@ -64,6 +64,7 @@ export const consumerGroupHeartbeatHandler = defineHandler(consumerGroupHeartbea
       clientId: caller.clientId,
       maxWaitMs: timing.maxWaitMs,
       takesOver: false,
+      declinedPartitions: null,
       groupInstanceId: request.instanceId ?? '',
       subscribedTopics: subscribedTopicNames && { names: [...subscribedTopicNames] },
       ownedPartitions: owned === undefined ? null : { partitions: owned },
