@@ -300,10 +300,3 @@ signal.signal(signal.SIGALRM, ring)
 signal.setitimer(signal.ITIMER_REAL, 0.1)
 tidemark.connect(address).topic('unreachable').create()"""
     assert "TimeoutError: rang" in program("127.0.0.1:1", source).stderr
-
-
-def test_a_fork_after_the_first_call_fails_clearly(address):
-    ended = program(
-        address, "t = tidemark.connect(address).topic('f'); t.send(1); os.wait() if os.fork() else t.send(2)"
-    )
-    assert "ForkError" in ended.stderr and ended.returncode == 0

@@ -33,7 +33,7 @@ class Queue(QueueHandle[T]):
         return await wait_async(self._core.session.submit(work))
 
     async def _write(self, work: Coroutine[Any, Any, R]) -> R:
-        return await wait_async(self._core.session.submit_write(work))
+        return await wait_async(self._core.session.submit_write(work, is_series=True))
 
     async def create(self) -> None:
         """Creates the queue now unless it exists, and stores its options."""

@@ -7,12 +7,13 @@ from collections.abc import Callable
 
 from ._handlers import Handler
 from ._handles import WorkerHandle
+from ._hosts import refuse_trio
 from ._runtime import runtime
-from ._session import CLOSE_SECONDS
 from ._waiting import wait_async
 
 
 def handler_of(function: Callable[..., object]) -> Handler:
+    refuse_trio()
     return Handler(function, asyncio.get_running_loop())
 
 
@@ -27,7 +28,7 @@ class Worker(WorkerHandle):
         """Waits until the worker has ended."""
         await wait_async(runtime.submit(self._core.wait()))
 
-    async def close(self, timeout: float = CLOSE_SECONDS) -> None:
-        """Gives running handlers `timeout` seconds, stores their results and gives back all other work."""
+    async def close(self, timeout: float | None = None) -> None:
+        """Gives running handlers `timeout` or `shutdown_timeout` seconds, and gives back all other work."""
         self.stop(timeout)
         await self.wait()

@@ -13,7 +13,7 @@ from ._blocking_queue import Queue
 from ._blocking_worker import Worker, handler_of
 from ._data import Special
 from ._group_worker import GroupWorker
-from ._handles import ClientHandle, DeliveryHandle, TopicHandle
+from ._handles import ClientHandle, DeliveryHandle, ProducerHandle, TopicHandle
 from ._middleware import Sends
 from ._new_jobs import AddedJob, Flow
 from ._options import (
@@ -29,7 +29,7 @@ from ._producer import BUFFER_BYTES, ProducerCore
 from ._queue import QueueCore, adding_flow
 from ._records import Receipt, Record
 from ._runtime import Cursor, runtime
-from ._session import CLOSE_SECONDS, Session
+from ._session import Session
 from ._signals import exit_on_sigterm, result_of, stop_workers_on_signals
 from ._topic import TopicCore
 from ._transaction import Transaction, commit_alone
@@ -123,13 +123,15 @@ class Client(ClientHandle):
         with stop_workers_on_signals(self._session):
             wait(self._session.submit(self._session.run()))
 
-    def close(self, timeout: float = CLOSE_SECONDS) -> None:
-        """Closes workers and producers within about `timeout` seconds, and raises their unseen errors."""
+    def close(self, timeout: float | None = None) -> None:
+        """Closes workers and producers within `timeout` or `shutdown_timeout`. Raises their unseen errors."""
         try:
             result_of(self._session.close(timeout))
         except KeyboardInterrupt:
             result_of(self._session.close(0))
             raise
+        finally:
+            runtime.process.join_if_idle()
 
     def __enter__(self) -> Client:
         self._session.reopen()
@@ -196,11 +198,8 @@ class Topic(TopicHandle[T]):
         return Worker(GroupWorker([self._core], group, handler_of(handler), "transactions", **options))
 
 
-class Producer(Generic[T]):
+class Producer(ProducerHandle, Generic[T]):
     """Sends records in batches. With `acks="all"`, it stores each one once and in order."""
-
-    def __init__(self, core: ProducerCore) -> None:
-        self._core = core
 
     def send(
         self, data: T | Special, *, key: str | bytes | None = None, **options: Unpack[RecordOptions]
@@ -224,7 +223,8 @@ class Producer(Generic[T]):
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        self.close(None if kind is None else min(CLOSE_SECONDS, self._core.session.send_timeout))
+        session = self._core.session
+        self.close(None if kind is None else min(session.shutdown_timeout, session.send_timeout))
 
 
 class Delivery(DeliveryHandle):

@@ -33,7 +33,7 @@ class Queue(QueueHandle[T]):
         return wait(self._core.session.submit(work))
 
     def _write(self, work: Coroutine[Any, Any, R]) -> R:
-        return wait(self._core.session.submit_write(work))
+        return wait(self._core.session.submit_write(work, is_series=True))
 
     def create(self) -> None:
         """Creates the queue now unless it exists, and stores its options."""

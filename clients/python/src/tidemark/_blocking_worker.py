@@ -7,7 +7,6 @@ from collections.abc import Callable
 from ._handlers import Handler
 from ._handles import WorkerHandle
 from ._runtime import runtime
-from ._session import CLOSE_SECONDS
 from ._waiting import wait
 
 
@@ -26,7 +25,7 @@ class Worker(WorkerHandle):
         """Waits until the worker has ended."""
         wait(runtime.submit(self._core.wait()))
 
-    def close(self, timeout: float = CLOSE_SECONDS) -> None:
-        """Gives running handlers `timeout` seconds, stores their results and gives back all other work."""
+    def close(self, timeout: float | None = None) -> None:
+        """Gives running handlers `timeout` or `shutdown_timeout` seconds, and gives back all other work."""
         self.stop(timeout)
         self.wait()

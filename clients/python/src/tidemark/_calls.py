@@ -8,15 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable
 from typing import Any, Generic, Literal, TypeVar
 
 import grpc
 from google.protobuf.message import Message
 
-from ._connections import Connection, Connections, Retries, path_of
-from ._errors import TidemarkError, UnavailableError, from_status, network_error, timed_out
-from ._runtime import first_of
+from ._connection import DEAD_AFTER_CHECKS, Connection
+from ._connections import Connections, Retries, path_of
+from ._errors import TidemarkError, UnavailableError, timed_out
 
 R = TypeVar("R", bound=Message)
 
@@ -26,7 +25,6 @@ Repeat = Literal["hedged", "in turn", "if refused"]
 HEDGE_SECONDS = 1.0
 SLOW_BYTES_PER_SECOND = 1024 * 1024
 MAX_COPIES = 4
-HEALTH_CHECK = "/grpc.health.v1.Health/Check"
 FIRST_TIMEOUT_SECONDS: dict[Repeat, float] = {"hedged": 30, "in turn": 3, "if refused": 120}
 
 
@@ -112,48 +110,12 @@ class Call(Generic[R]):
                     self._path
                 )
                 timeout = min(self._attempt_timeout, self._deadline - time.monotonic())
-                outcome = _outcome(method.future(self._next_request(), timeout, metadata))
-                if self._repeat == "if refused":
-                    outcome = _while_alive(connection, outcome, self._patience)
-                response = await outcome
-                connection.answered_at = time.monotonic()
-                return self._response.FromString(response)
+                call = method.future(self._next_request(), timeout, metadata)
+                # A call that cannot be hedged waits only as long as its host is alive.
+                patience = DEAD_AFTER_CHECKS * self._patience if self._repeat == "if refused" else None
+                return self._response.FromString(await connection.outcome(call, patience))
         except TidemarkError as error:
             # A slow link or a quota can make every attempt need more time.
             needed = time.monotonic() - began + getattr(error, "retry_after", 0)
             self._attempt_timeout = max(self._attempt_timeout, min(1.5 * needed, 600))
             return error
-
-
-async def _while_alive(connection: Connection, outcome: Awaitable[bytes], patience: float) -> bytes:
-    """Waits for a call that cannot be hedged, as long as the connection answers health checks in any way."""
-    call = asyncio.ensure_future(outcome)
-    try:
-        while not await first_of(call, timeout=patience):
-            check: grpc.UnaryUnaryMultiCallable[bytes, bytes] = connection.channel.unary_unary(HEALTH_CHECK)
-            if not await first_of(call, _end_of(check.future(b"")), timeout=3 * patience):
-                raise network_error(f"{connection.address} is silent; the call may still take effect")
-        return call.result()
-    finally:
-        call.cancel()
-
-
-async def _outcome(call: grpc.Future[bytes]) -> bytes:
-    await _end_of(call)
-    try:
-        return call.result()
-    except grpc.RpcError as error:
-        raise from_status(error) from None
-
-
-async def _end_of(call: grpc.Future[bytes]) -> None:
-    loop, ended = asyncio.get_running_loop(), asyncio.Event()
-
-    def on_end(_: object) -> None:
-        loop.call_soon_threadsafe(ended.set)
-
-    call.add_done_callback(on_end)
-    try:
-        await ended.wait()
-    finally:
-        call.cancel()

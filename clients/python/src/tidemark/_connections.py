@@ -6,14 +6,17 @@ its poller with the event loop of an application that uses it too.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import math
 import random
+import time
 from collections.abc import Iterator, Sequence
 
 import grpc
 from google.protobuf.message import Message
 
+from ._connection import DEAD_AFTER_CHECKS, Connection
 from ._errors import (
     AuthenticationError,
     NetworkError,
@@ -32,6 +35,10 @@ MAX_MESSAGE_BYTES = 2**31 - 1
 FIRST_BACKOFF_SECONDS = 0.05
 # A consumer must resume within 5 s to keep its partitions.
 MAX_BACKOFF_SECONDS = 1.0
+# A dead host is skipped for this long. It may be back, and better than a broker that only returns errors.
+AVOID_SECONDS = 10.0
+# A broker allows 1,000 calls on a connection, and gRPC would hold back further ones without notice.
+MAX_CALLS_PER_CONNECTION = 900
 
 _PATHS = {
     method.input_type.full_name: f"/{service.full_name}/{method.name}"
@@ -46,18 +53,8 @@ def path_of(request: Message) -> str:
     return _PATHS[request.DESCRIPTOR.full_name]
 
 
-class Connection:
-    """A channel to one address."""
-
-    def __init__(self, address: str, channel: grpc.Channel) -> None:
-        self.address = address
-        self.channel = channel
-        self.users = 0
-        self.answered_at = -math.inf
-
-
 class Connections:
-    """Hands out the current connection. A connection that was replaced closes after its last call."""
+    """Hands out connections to the current address. One that was replaced closes after its last call."""
 
     def __init__(self, brokers: str | Sequence[str], security: Security) -> None:
         given = brokers.split(",") if isinstance(brokers, str) else brokers
@@ -77,12 +74,19 @@ class Connections:
         ]
         if security.server_name:
             self.options.append(("grpc.ssl_target_name_override", security.server_name))
-        self._index: int | None = None
-        self._current: Connection | None = None
-        self._open: set[Connection] = set()
         self.is_closed = False
         self.is_verified = False
         """A broker has answered, so the client's TLS options are right."""
+        self._dead_since: dict[str, float] = {}
+        self.begin()
+
+    def begin(self) -> None:
+        """Sets the state that belongs to one process."""
+        # Forked siblings can share the state of `random`, and would then all choose the same broker.
+        self._index = random.SystemRandom().randrange(len(self.addresses))
+        self._current: list[Connection] = []
+        self._open: set[Connection] = set()
+        self.security.begin()
 
     def open_channel(self, address: str, credentials: grpc.ChannelCredentials | None) -> grpc.Channel:
         if credentials is None:
@@ -90,56 +94,81 @@ class Connections:
         return grpc.secure_channel(address, credentials, self.options)
 
     def current(self) -> Connection:
+        """Returns a connection with room for one more call."""
         self.check_open()
-        if self._current is None:
-            count = len(self.addresses)
-            self._index = random.randrange(count) if self._index is None else (self._index + 1) % count
-            address = self.addresses[self._index]
-            self._current = Connection(
-                address, self.open_channel(address, self.security.channel_credentials())
-            )
-            self._open.add(self._current)
-        return self._current
+        for connection in self._current:
+            if connection.users < MAX_CALLS_PER_CONNECTION:
+                return connection
+        address = self._current[0].address if self._current else self._next_address()
+        channel = self.open_channel(address, self.security.channel_credentials())
+        self._current.append(connection := Connection(address, channel, self._on_silence))
+        self._open.add(connection)
+        return connection
+
+    def _next_address(self) -> str:
+        """Returns the next address that is not known to be dead, or else simply the next one."""
+        count = len(self.addresses)
+        in_turn = [(self._index + step) % count for step in range(1, count + 1)]
+        self._index = next((at for at in in_turn if not self._is_dead(self.addresses[at])), in_turn[0])
+        return self.addresses[self._index]
+
+    def _is_dead(self, address: str) -> bool:
+        return address in self._dead_since and time.monotonic() - self._dead_since[address] < AVOID_SECONDS
+
+    def _on_silence(self, connection: Connection, checks: int) -> None:
+        self._dead_since[connection.address] = time.monotonic()
+        # Without a better address, a new connection would only repeat a handshake that may be slow.
+        if checks >= DEAD_AFTER_CHECKS or not all(map(self._is_dead, self.addresses)):
+            self.replace(connection)
 
     @contextlib.contextmanager
     def use(self) -> Iterator[Connection]:
-        """Lends the current connection to one call, and replaces it if another one could do better."""
-        connection = self.current()
+        """Lends a connection to one call, and remembers what the call has shown about its host."""
+        connection, process, began = self.current(), runtime.process, time.monotonic()
         connection.users += 1
+        process.calls += 1
         try:
             yield connection
             self.is_verified = True
         except UnavailableError as error:
-            # New connections would add to an overload, and would evade a quota.
-            if isinstance(error, NetworkError) or not error.was_refused:
+            if isinstance(error, NetworkError):
+                self._on_silence(connection, DEAD_AFTER_CHECKS)
+            elif not error.was_refused:  # New connections would add to an overload, and evade a quota.
                 self.replace(connection)
+            raise
+        except asyncio.CancelledError:
+            if connection.answered_at < began and connection in self._current:
+                connection.doubt()
             raise
         finally:
             connection.users -= 1
+            process.calls -= 1
+            if connection.answered_at > self._dead_since.get(connection.address, math.inf):
+                del self._dead_since[connection.address]
             self._close_if_unused(connection)
 
     def replace(self, connection: Connection) -> None:
-        if connection is self._current:
-            self._current = None
-            self._close_if_unused(connection)
+        """Makes later calls go to the next address."""
+        if connection in self._current:
+            replaced, self._current = self._current, []
+            for each in replaced:
+                self._close_if_unused(each)
 
     def _close_if_unused(self, connection: Connection) -> None:
-        if connection.users == 0 and connection is not self._current and connection in self._open:
-            self._close(connection)
+        """Only the first current connection stays open without calls."""
+        if connection.users == 0 and connection in self._open and connection not in self._current[:1]:
+            self._open.remove(connection)
+            self._current = [each for each in self._current if each is not connection]
+            runtime.submit(connection.close())
 
-    def _close(self, connection: Connection) -> None:
-        self._open.remove(connection)
-        try:
-            runtime.in_thread(connection.channel.close)
-        except RuntimeError:
-            # Python 3.12 starts no thread while it exits, and closing a channel needs gRPC's threads. The
-            # timer keeps the channel from being finalized until the process has ended.
-            runtime.loop.call_later(3600, connection.channel.close)
+    async def close(self) -> None:
+        closing, self._open, self._current, self.is_closed = self._open, set(), [], True
+        await asyncio.gather(*(connection.close() for connection in closing))
 
-    def close(self) -> None:
-        self.is_closed, self._current = True, None
-        for connection in list(self._open):
-            self._close(connection)
+    def abandon(self) -> None:
+        """Closes the connections of a client that was dropped. The garbage collector calls this anywhere."""
+        if self._open:
+            runtime.submit(self.close())
 
     def check_open(self) -> None:
         if self.is_closed:
@@ -149,8 +178,10 @@ class Connections:
 class Retries:
     """Decides whether and when a call or stream is tried again."""
 
-    def __init__(self, connections: Connections, subject: str) -> None:
+    def __init__(self, connections: Connections, subject: str, *, is_endless: bool = False) -> None:
+        """An endless subject also waits out a token function that returns expired tokens for a while."""
         self._connections = connections
+        self._is_endless = is_endless
         self._subject = subject
         self.reset()
 
@@ -163,10 +194,12 @@ class Retries:
     def delay_after(self, error: TidemarkError) -> float:
         """Returns the seconds until the next attempt, or raises the error if it is final."""
         self._connections.check_open()
-        if isinstance(error, AuthenticationError) and not self._has_renewed_token:
-            self._has_renewed_token = self._connections.security.discard_token()
-            if self._has_renewed_token:
+        if isinstance(error, AuthenticationError) and self._connections.security.discard_token():
+            if not self._has_renewed_token:
+                self._has_renewed_token = True
                 return 0
+            if self._is_endless and self._connections.is_verified:
+                error = UnavailableError(error.name, error.message)
         if not isinstance(error, UnavailableError):
             raise error
         # One broker with a bad certificate is only an outage, so every address gets its turn first.

@@ -68,7 +68,7 @@ class ClosedError(TidemarkError):
 
 
 class ForkError(TidemarkError):
-    """The parent of this process had connected before it forked."""
+    """A producer, reader or worker belongs to the parent of this process, or the fork has broken gRPC."""
 
 
 class JobFailedError(TidemarkError):

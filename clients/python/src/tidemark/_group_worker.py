@@ -180,6 +180,7 @@ class GroupWorker(GroupMember):
 
     async def _call_handler(self, partition: Partition, backlog: Backlog, turn: _Turn) -> None:
         """Runs in the handler's thread or loop."""
+        call = turn.run.call
         function, deserializer = turn.function, self._topics[partition.topic].deserializer
         limit, seconds = (1, 0.0) if turn.is_single else (self._max_records, TURN_SECONDS[self._mode])
         end_at, output_bytes = time.monotonic() + seconds, 0
@@ -189,11 +190,13 @@ class GroupWorker(GroupMember):
                 if not (messages := backlog.begin(turn, limit)):
                     break
                 if self._mode == "records":
-                    result = function(Record(messages[0], deserializer, turn))
+                    result = call(function, Record(messages[0], deserializer, turn))
                 elif self._mode == "batches":
-                    result = function([Record(message, deserializer, turn) for message in messages])
+                    result = call(function, [Record(message, deserializer, turn) for message in messages])
                 else:
-                    result = function(Record(messages[0], deserializer, turn), transaction := Transaction())
+                    result = call(
+                        function, Record(messages[0], deserializer, turn), transaction := Transaction()
+                    )
                 if result is not None:
                     await turn.run.resolve(result)
                 if turn.is_lost:

@@ -8,11 +8,15 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import contextvars
 import inspect
 import traceback
-from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, TypeVar
+import types
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from concurrent.futures import Future
+from typing import Any, TypeVar, cast
 
+from . import _django
 from ._errors import invalid
 from ._records import clip
 from ._runtime import runtime
@@ -33,6 +37,8 @@ class Handler:
         self.is_async = inspect.iscoroutinefunction(function)
         if self.is_async:
             self.require_loop()
+        self.context = contextvars.copy_context() if self.is_async else contextvars.Context()
+        """Each call gets a copy. As elsewhere in Python, a coroutine inherits variables and a thread none."""
         self._lifetime: asyncio.Future[None] | None = loop.create_future() if loop else None
         self._sentinel: asyncio.Task[None] | None = None
 
@@ -68,6 +74,7 @@ class Run:
 
     def __init__(self, handler: Handler) -> None:
         self._handler = handler
+        self._context = handler.context
         # The next two fields belong to the application's loop.
         self._task: asyncio.Task[Any] | None = None
         self._is_cancelled = False
@@ -76,7 +83,18 @@ class Run:
         """Starts a coroutine that calls the function. It must check `has_lost_loop` first."""
         if not self._handler.is_async or self._handler.has_lost_loop:
             return asyncio.wrap_future(runtime.in_thread(lambda: _run_without_loop(work)))
-        return asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._handler.require_loop()))
+        return asyncio.wrap_future(self._start_task(work))
+
+    def _start_task(self, work: Coroutine[Any, Any, T]) -> Future[T]:
+        loop = self._handler.require_loop()
+        if _django.uses_databases():
+            work = _after_database_check(work)
+        return self._handler.context.copy().run(asyncio.run_coroutine_threadsafe, work, loop)
+
+    def call(self, function: Callable[..., T], *arguments: object) -> T:
+        """Calls the function with context variables of its own, which `resolve` continues to use."""
+        self._context = context = self._handler.context.copy()
+        return context.run(function, *arguments)
 
     async def resolve(self, result: object) -> object:
         """Awaits the result of the function if necessary. A lambda can return a coroutine, too."""
@@ -87,8 +105,8 @@ class Run:
         return self.await_from_thread(result)
 
     def await_from_thread(self, result: Awaitable[T]) -> T:
-        loop = self._handler.require_loop()
-        return asyncio.run_coroutine_threadsafe(self._cancellable(result), loop).result()
+        self._context = self._context.copy()  # This thread may still be inside the original.
+        return self._start_task(self._cancellable(result)).result()
 
     def interrupt(self) -> None:
         """Cancels the handler's coroutine. A thread cannot be stopped."""
@@ -104,7 +122,7 @@ class Run:
         if self._is_cancelled:
             self._cancel()
         try:
-            result = await awaitable
+            result = await _in_context(self._context, awaitable)
         finally:
             self._task = None
         if self._is_cancelled:
@@ -116,9 +134,37 @@ async def _await(awaitable: Awaitable[T]) -> T:
     return await awaitable
 
 
+@types.coroutine
+def _in_context(context: contextvars.Context, awaitable: Awaitable[T]) -> Generator[Any, Any, T]:
+    """Awaits in another context. A task would do that too, but would cost more than most handlers."""
+    steps: Any = awaitable if isinstance(awaitable, types.CoroutineType) else _await(awaitable)
+    resume, value = steps.send, None
+    while True:
+        try:
+            awaited = context.run(resume, value)
+        except StopIteration as end:
+            return cast(T, end.value)
+        try:
+            resume, value = steps.send, (yield awaited)
+        except BaseException as error:
+            resume, value = steps.throw, error
+
+
+async def _after_database_check(work: Coroutine[Any, Any, T]) -> T:
+    with contextlib.closing(work):
+        await _django.close_broken_shared_connections()
+        return await work
+
+
 def _run_without_loop(work: Coroutine[Any, Any, None]) -> None:
-    with contextlib.suppress(StopIteration):
-        work.send(None)
+    if _django.uses_databases():
+        _django.close_broken_connections()
+    try:
+        with contextlib.suppress(StopIteration):
+            work.send(None)
+    finally:
+        if _django.uses_databases():
+            _django.close_old_connections()
 
 
 def describe(error: BaseException) -> str:

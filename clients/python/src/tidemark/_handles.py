@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from ._errors import invalid
-from ._session import CLOSE_SECONDS, Session
+from ._session import Session
 
 if TYPE_CHECKING:
     from ._producer import Batch, ProducerCore
@@ -48,6 +49,12 @@ class QueueHandle(Generic[T]):
         self._core = core
 
 
+class ProducerHandle:
+    def __init__(self, core: ProducerCore) -> None:
+        self._core = core
+        weakref.finalize(self, core.abandon).atexit = False
+
+
 class DeliveryHandle:
     __slots__ = ("_place", "_producer")
 
@@ -77,6 +84,6 @@ class WorkerHandle:
         """Undoes `pause` for these partitions, or for all."""
         self._core.set_paused(False, partitions)
 
-    def stop(self, timeout: float = CLOSE_SECONDS) -> None:
+    def stop(self, timeout: float | None = None) -> None:
         """Begins to close the worker without waiting, so a handler may call it."""
         self._core.stop(timeout)

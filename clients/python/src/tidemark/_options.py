@@ -32,6 +32,8 @@ class ConnectOptions(TypedDict, total=False):
     namespace: str | None
     send_timeout: float
     """How long a call keeps trying. The default is 120, for which topics remember record IDs."""
+    shutdown_timeout: float
+    """How long a shutdown lets running handlers finish, up to 7 days. The default is 30."""
     transaction_prefix: str | None
     middleware: Sequence[Middleware]
     """It wraps every send and every call of a handler. The first one is the outermost."""

@@ -7,6 +7,7 @@ A write that was sent never changes while its stream can resume, because the bro
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -26,8 +27,11 @@ from ._errors import (
     require_range,
     timed_out,
 )
+from ._exit import drain_producers
+from ._hosts import call_when_celery_child_exits
 from ._middleware import Sends
 from ._options import to_utf8
+from ._process import Process
 from ._records import Receipt, new_record, to_receipt
 from ._runtime import Changes, first_of, runtime
 from ._session import CLEANUP_SECONDS
@@ -98,10 +102,12 @@ class ProducerCore:
         self._middleware = topic.session.middleware
         self._topic = topic
         self._buffer_bytes = require_range("buffer_bytes", buffer_bytes, 1, 2**40)
-        self._subject = f"the producer of {topic.name}"
-        self._series = StreamSeries(self.session.connections, pb.ProduceRecordStreamResponse, self._subject)
+        self.subject = f"the producer of {topic.name}"
+        self._series = StreamSeries(self.session.connections, pb.ProduceRecordStreamResponse, self.subject)
         self._changes = Changes()
-        self._abandoned = asyncio.Event()
+        self._has_ended = asyncio.Event()
+        self._owner: Process | None = None
+        """The process that has sent the first record."""
         self._lock = threading.RLock()  # It guards the next six fields.
         self._open: Write | None = None
         self._queued: deque[Write] = deque()
@@ -129,8 +135,8 @@ class ProducerCore:
         """Returns the batch and index of the added record, or None if the buffer is full."""
         if self._middleware and not sends:
             return self._append_through_middleware(data, key, options)
-        if runtime.is_forked:
-            runtime.check_process()
+        if self._owner and self._owner.may_be_inherited:
+            runtime.require_own(self._owner, "producer")
         serializer = self._topic.serializer
         value = (
             data if type(data) is bytes and serializer is bytes_or_json else record_value(serializer, data)
@@ -164,15 +170,16 @@ class ProducerCore:
             return batch, len(records) - 1
 
     def _open_batch(self) -> Write:
-        if self._running is None:
-            self._running = self.session.submit(self._run())
+        runtime.require_own(self._owner, "producer")
+        if self._owner is None:
+            self._running, self._owner = self.session.submit(self._run()), runtime.process
             self.session.producers.add(self)
+            call_when_celery_child_exits(drain_producers)
         write = Write(self._topic.name, Batch())
         self._queued.append(write)
         self._unsettled.append(write.batch)
         self._open = write
-        loop = runtime.loop
-        loop.call_soon_threadsafe(loop.call_later, LINGER_SECONDS, self._send_queued)
+        self._owner.call_soon(self._owner.loop.call_later, LINGER_SECONDS, self._send_queued)
         return write
 
     async def wait_for_room(self) -> None:
@@ -182,6 +189,7 @@ class ProducerCore:
         await self._require(lambda: batch.is_settled, "it keeps trying")
 
     async def flush(self) -> None:
+        runtime.require_own(self._owner, "producer")  # The lock below may be held for ever in a child.
         await self._require(self._settled_so_far(), "it keeps trying")
         self._report_failures()
 
@@ -189,19 +197,39 @@ class ProducerCore:
         self._send_queued()
         return await first_of(self._changes.until(self._settled_so_far()), timeout=timeout)
 
+    def unconfirmed(self) -> int:
+        return sum(len(write.records) for write in (*self._sent.copy(), *self._queued.copy()))
+
+    def abandon(self) -> None:
+        """Ends a producer that was dropped, once its records are stored. Any thread may call this."""
+
+        async def end() -> None:
+            await self._changes.until(self._settled_so_far())
+            await self._end(CLEANUP_SECONDS)
+            if not self._failures:  # Otherwise the client's `close` raises them.
+                self.session.producers.discard(self)
+
+        if self._owner is runtime.process and not self._is_closed and not sys.is_finalizing():
+            runtime.submit(end())
+
     async def close(self, timeout: float) -> None:
+        if self._owner not in (None, runtime.process):
+            return  # A forked child is leaving its parent's `with` block.
+        await self._end(timeout)
+        self.session.producers.discard(self)
+        self._report_failures()
+
+    async def _end(self, timeout: float) -> None:
         with self._lock:
             self._is_closed = True
         if await self.drain(timeout) and self._writable:
             # With `acks=0`, the broker may still be forwarding records, so the stream must end normally.
             self._writable.finish()
             await first_of(self._changes.until(lambda: not self._writable), timeout=CLEANUP_SECONDS)
-        self._abandoned.set()
+        self._has_ended.set()
         if self._running:
             await asyncio.shield(asyncio.wrap_future(self._running))
         self._fail_all(self._timeout("they may or may not be stored"))
-        self.session.producers.discard(self)
-        self._report_failures()
 
     def _settled_so_far(self) -> Callable[[], bool]:
         with self._lock:
@@ -209,18 +237,19 @@ class ProducerCore:
         return lambda: all(batch.is_settled and not batch.sends for batch in batches)
 
     async def _require(self, condition: Callable[[], bool], consequence: str) -> None:
+        runtime.require_own(self._owner, "producer")
         self._send_queued()
         if not await first_of(self._changes.until(condition), timeout=self.session.send_timeout):
             raise self._timeout(consequence)
 
     def _timeout(self, consequence: str) -> UnavailableError:
         cause = self._series.retries.cause
-        text = f"{self._subject} has records that were not confirmed in time, and {consequence}"
+        text = f"{self.subject} has records that were not confirmed in time, and {consequence}"
         return UnavailableError(cause.name, f"{text}: {cause.message}") if cause else timed_out(text)
 
     async def _run(self) -> None:
         streams = asyncio.create_task(self._run_streams())
-        await self._abandoned.wait()
+        await self._has_ended.wait()
         streams.cancel()
         await asyncio.wait([streams])
 
@@ -350,7 +379,7 @@ class ProducerCore:
             self._fail(self._sent.popleft(), error)
 
     def _fail(self, write: Write, error: TidemarkError) -> None:
-        log.error("%s has given up on %d record(s): %s", self._subject, len(write.records), error)
+        log.error("%s has given up on %d record(s): %s", self.subject, len(write.records), error)
         self._failed_count += len(write.records)
         for position, record in enumerate(write.records):
             write.batch.outcomes[write.index_in_batch(position)] = error

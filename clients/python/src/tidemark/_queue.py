@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -11,13 +10,13 @@ from typing import Any
 
 from ._adds import Outcome
 from ._data import Deserializer, bytes_or_json, job_value
-from ._errors import JobFailedError, NotFoundError, TidemarkError, WaitTimeoutError, invalid, network_error
+from ._errors import JobFailedError, NotFoundError, TidemarkError, invalid
 from ._middleware import Sends
 from ._new_jobs import AddedJob, AddJobsError, Flow, NewJob, job_message
 from ._options import Backoff, Serializer, backoff_fields, milliseconds
 from ._session import Session
-from ._streams import BROKER_LIVENESS, StreamSeries
 from ._typed_json import choose_deserializer
+from ._waits import JobWait
 from .v1 import admin_pb2 as admin
 from .v1 import queues_pb2 as pb
 
@@ -106,7 +105,7 @@ class QueueCore:
         with Sends(self.session.middleware) as sends:
             given = [job if isinstance(job, NewJob) else NewJob(job) for job in jobs]
             messages = [self.new_job(job.data, job.options, sends) for job in given]
-            future = self.session.submit_write(self._add_many(messages))
+            future = self.session.submit_write(self._add_many(messages), is_series=True)
             try:
                 yield future
             except AddJobsError as error:
@@ -119,32 +118,13 @@ class QueueCore:
         return _require_all(await self.session.adds.add_many(self.name, jobs))
 
     async def wait(self, id: str, timeout: float | None) -> bytes:
-        series = StreamSeries(self.session.connections, pb.WaitForJobResponse, f"the wait for the job {id}")
-        try:
-            event = await asyncio.wait_for(self._final_event(id, series), timeout)
-        except asyncio.TimeoutError:
-            if series.retries.cause and not series.has_answered:
-                raise series.retries.cause from None
-            text = f"the job {id} has not ended within {timeout} s, and may still run"
-            raise WaitTimeoutError("REQUEST_TIMED_OUT", text) from None
+        event = await JobWait(self.session.connections, self.name, id).final_event(timeout)
         if event.type == pb.QUEUE_JOB_EVENT_TYPE_COMPLETED:
             return event.result or b"null"
         state = "dead" if event.type == pb.QUEUE_JOB_EVENT_TYPE_DEAD else "cancelled"
         raise JobFailedError(
             f"JOB_{state.upper()}", f"the job {id} is {state}: {event.error or event.reason}"
         )
-
-    async def _final_event(self, id: str, series: StreamSeries[pb.WaitForJobResponse]) -> pb.QueueJobEvent:
-        request = pb.WaitForJobRequest(queue=self.name, id=id, liveness=BROKER_LIVENESS)
-        while True:
-            try:
-                async with self.session.wait_slots, series.open(lambda: request) as stream:
-                    async for response in stream:
-                        if response.HasField("ended"):
-                            return response.ended
-                    raise network_error("the stream has ended early")
-            except TidemarkError as error:
-                await series.back_off(error)
 
 
 def _require_all(outcomes: list[Outcome]) -> list[AddedJob]:

@@ -210,7 +210,8 @@ class QueueWorker(WorkerCore):
         try:
             if self._may_call_handler() and not self._is_paused and not attempt.is_lost:
                 attempt.has_begun = True
-                attempt.outcome = _completion(job, await attempt.run.resolve(attempt.function(job)))
+                result = attempt.run.call(attempt.function, job)
+                attempt.outcome = _completion(job, await attempt.run.resolve(result))
         except Postpone as postpone:
             attempt.outcome = pb.JobResult(released=pb.ReleaseJob(delay_ms=milliseconds(postpone.delay)))
         except BaseException as error:

@@ -8,78 +8,56 @@ from __future__ import annotations
 
 import asyncio
 import os
-import queue
 import sys
-import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from concurrent.futures import Future
 from typing import Any, Generic, TypeVar
 
 from ._errors import ForkError
+from ._process import Process
 
 T = TypeVar("T")
 
 
 class Runtime:
-    """The loop and a pool of threads. Both start on first use, so an unused library survives a fork."""
+    """Finds the state of the current process. A forked child gets its own, and never runs its parent's."""
 
     def __init__(self) -> None:
-        self.is_forked = False
-        self._lock = threading.RLock()
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._work: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
-        self._idle_threads = threading.Semaphore(0)
+        self._process = Process()
         if hasattr(os, "register_at_fork"):
-            os.register_at_fork(after_in_child=self._after_fork)
-
-    def _after_fork(self) -> None:
-        self.is_forked = self._loop is not None
-        self._lock = threading.RLock()
-
-    def check_process(self) -> None:
-        if self.is_forked:
-            raise ForkError(
-                "INVALID_REQUEST",
-                "the parent process has called a broker before it forked, and gRPC does not survive that; "
-                "make the first call after the fork, or use the start method 'spawn'",
+            os.register_at_fork(
+                before=lambda: self.process.before_fork(),
+                after_in_parent=lambda: self._process.after_fork(),
+                after_in_child=lambda: setattr(self._process, "may_be_inherited", True),
             )
 
     @property
-    def loop(self) -> asyncio.AbstractEventLoop:
-        self.check_process()
-        with self._lock:
-            if self._loop is None:
-                loop = asyncio.SelectorEventLoop()
-                threading.Thread(target=loop.run_forever, name="tidemark", daemon=True).start()
-                self._loop = loop
-            return self._loop
+    def process(self) -> Process:
+        # Some hosts fork without calling Python's hooks, so only the process ID is reliable.
+        if (process := self._process).pid != os.getpid():
+            process = self._process = process.successor()
+        return process
 
-    def submit(self, work: Coroutine[Any, Any, T]) -> Future[T]:
-        """Runs a coroutine in the library's loop. Any thread may call this."""
-        if self.is_forked:
-            work.close()
-        return asyncio.run_coroutine_threadsafe(work, self.loop)
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        return self.process.loop
+
+    def submit(self, work: Coroutine[Any, Any, T], limit: float | None = None) -> Future[T]:
+        """Runs a coroutine in the library's loop. It fails with UnavailableError after `limit` seconds."""
+        return self.process.submit(work, limit)
 
     def in_thread(self, function: Callable[[], T]) -> Future[T]:
-        """Runs a function at once. The threads are daemons, so a stuck handler cannot prevent the exit."""
-        future: Future[T] = Future()
-        future.set_running_or_notify_cancel()
+        """Runs a blocking function at once."""
+        return self.process.pool.run(function)
 
-        def run() -> None:
-            try:
-                future.set_result(function())
-            except BaseException as error:
-                future.set_exception(error)
-
-        if not self._idle_threads.acquire(blocking=False):
-            threading.Thread(target=self._serve, name="tidemark-pool", daemon=True).start()
-        self._work.put(run)
-        return future
-
-    def _serve(self) -> None:
-        while True:
-            self._work.get()()
-            self._idle_threads.release()
+    def require_own(self, owner: Process | None, subject: str) -> None:
+        """Refuses an object whose work goes on in the parent of this process."""
+        if owner is not None and owner is not self.process:
+            raise ForkError(
+                "INVALID_REQUEST",
+                f"the {subject} was started before this process was forked, and belongs to its parent; "
+                f"start another {subject} after the fork",
+            )
 
 
 runtime = Runtime()
@@ -118,14 +96,16 @@ class Cursor(Generic[T]):
     def __init__(self, generator: AsyncGenerator[T, None]) -> None:
         self._generator = generator
         self._turn = asyncio.Lock()
+        self._owner = runtime.process
 
     async def next(self) -> T | None:
+        runtime.require_own(self._owner, "reader")
         async with self._turn:
             return await anext(self._generator, None)
 
     def close(self) -> None:
         """Does not wait, because the garbage collector can call it in any thread."""
-        if not runtime.is_forked and not sys.is_finalizing():
+        if self._owner is runtime.process and not sys.is_finalizing():
             runtime.submit(self._close())
 
     async def _close(self) -> None:

@@ -20,6 +20,8 @@ Metadata = tuple[tuple[str, str], ...]
 
 TOKEN_RENEWAL_SECONDS = 60
 TOKEN_WAIT_SECONDS = 10
+# A call of the token function that hangs must not keep later calls from succeeding.
+TOKEN_ABANDON_SECONDS = 30
 
 
 @dataclass(repr=False, kw_only=True)
@@ -47,7 +49,6 @@ class Security:
         self._pem = self._read_files()
         self._authorization = ""
         self._renew_at = -math.inf
-        self._renewal: asyncio.Task[None] | None = None
         self._renewal_problem = "has not returned"
         if self.user:
             self._authorization = (
@@ -55,6 +56,10 @@ class Security:
             )
         elif self.token and isinstance(self.token, str):
             self._authorization = f"Bearer {self.token.strip()}"
+
+    def begin(self) -> None:
+        """Sets the state that belongs to one process."""
+        self._renewal: asyncio.Task[None] | None = None
 
     def _read_files(self) -> list[bytes | None]:
         paths = (self.ca_file, self.key_file, self.cert_file)
@@ -82,14 +87,21 @@ class Security:
             if self._renewal is not None and not self._authorization:
                 await first_of(self._renewal, timeout=TOKEN_WAIT_SECONDS)
             if not self._authorization:
-                problem = f"the token function {self._renewal_problem}"
-                raise UnavailableError("SASL_AUTHENTICATION_FAILED", problem)
+                error = UnavailableError(
+                    "SASL_AUTHENTICATION_FAILED", f"the token function {self._renewal_problem}"
+                )
+                error.was_refused = True
+                raise error
         headers = {"authorization": self._authorization, "tidemark-client-id": self.client_id}
         return tuple((name, value) for name, value in headers.items() if value)
 
     async def _renew(self, fetch: Callable[[], str]) -> None:
         try:
-            self._authorization = "Bearer " + (await asyncio.wrap_future(runtime.in_thread(fetch))).strip()
+            fetching = asyncio.wrap_future(runtime.in_thread(fetch))
+            token = (await asyncio.wait_for(fetching, TOKEN_ABANDON_SECONDS)).strip()
+            if not (token and token.isascii() and token.isprintable()):
+                raise ValueError("the token is empty, or has characters other than printable ASCII")
+            self._authorization = "Bearer " + token
             self._renew_at = time.monotonic() + TOKEN_RENEWAL_SECONDS
         except Exception as error:
             log.warning("the token function has failed", exc_info=error)

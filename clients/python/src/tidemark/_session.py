@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import atexit
 import os
 import re
-import threading
+import sys
 import time
+import weakref
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from concurrent.futures import Future
@@ -18,8 +18,9 @@ from google.protobuf.message import Message
 from ._adds import Adds
 from ._calls import Call, Repeat
 from ._connections import Connections
-from ._errors import closed, log, require_range
+from ._errors import ForkError, closed, require_range
 from ._gate import Gate
+from ._hosts import refuse_trio, require_real_threads
 from ._middleware import Middleware, require_middleware
 from ._runtime import Changes, first_of, runtime
 from ._security import Security
@@ -32,12 +33,11 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 R = TypeVar("R", bound=Message)
 
-CLOSE_SECONDS = 30.0
 CLEANUP_SECONDS = 2.0
 RECENT_SECONDS = 0.1
-# A connection carries 1,000 calls, and gRPC would hold back further ones without notice.
+# A call usually ends by its own deadline, with the cause of the outage. This much later, it is cancelled.
+OVERTIME_SECONDS = 0.25
 MAX_CALLS = 100
-MAX_WAITS = 500
 MAX_DECLARATIONS = 10_000
 MAX_TRANSACTION_WRITERS = 16
 
@@ -51,6 +51,7 @@ class Session:
         *,
         namespace: str | None = None,
         send_timeout: float = 120,
+        shutdown_timeout: float = 30,
         transaction_prefix: str | None = None,
         middleware: Sequence[Middleware] = (),
         **security: Any,
@@ -59,28 +60,50 @@ class Session:
             brokers = os.environ.get("TIDEMARK_BROKERS") or "localhost:9290"
         self.connections = Connections(brokers, Security(**security))
         self.send_timeout = require_range("send_timeout", send_timeout, 0.1, 86_400)
+        self.shutdown_timeout = require_range("shutdown_timeout", shutdown_timeout, 0, 7 * 86_400)
+        self.middleware = require_middleware(middleware)
+        self.is_async = False
         self._namespace = namespace
         user = self.connections.security.user or ""
         default_prefix = (
             f"tidemark-{user}/" if re.fullmatch(r"\w[\w.-]{0,99}", user, re.ASCII) else "tidemark-"
         )
         self.transaction_prefix = self.qualify(transaction_prefix or default_prefix)
+        self._is_closed = False
+        self._begin()
+        self._process = runtime.process
+
+    def _begin(self) -> None:
+        """Sets the state that belongs to one process."""
+        self._registration: weakref.ref[Session] | None = None
+        """It is set from the first call until the end of `close`."""
         self.idle_writers: list[tuple[str, int]] = []
         """The transactional IDs that no commit is using, each with its last number."""
         self.writer_slots = asyncio.Semaphore(MAX_TRANSACTION_WRITERS)
-        self.workers: set[WorkerCore] = set()
-        """The workers that run, or whose failure the application has not seen."""
+        self._workers: set[WorkerCore] = set()
         self.gate = Gate()
-        self.adds = Adds(self)
-        self.middleware = require_middleware(middleware)
+        self.adds = Adds(weakref.proxy(self))  # A cycle would keep a dropped client's connection open.
         self.producers: set[ProducerCore] = set()
         self.changes = Changes()
-        self.wait_slots = asyncio.Semaphore(MAX_WAITS)
         self._declarations: dict[bytes, asyncio.Task[Exception | None]] = {}
         # Each method has its own slots, so that jobs which wait for a full queue do not hold back records.
         self._call_slots = defaultdict[type, asyncio.Semaphore](lambda: asyncio.Semaphore(MAX_CALLS))
         self._writes: set[Future[Any]] = set()
-        self._is_closed = False
+
+    def _follow_fork(self) -> None:
+        """Starts afresh in a forked child. The parent keeps its connections, workers and unsent records."""
+        if self._process is not (process := runtime.process):
+            with process.lock:
+                if self._process is not process:
+                    self.connections.begin()
+                    self._begin()
+                    self._process = process
+
+    @property
+    def workers(self) -> set[WorkerCore]:
+        """The workers that run, or whose failure the application has not seen."""
+        self._follow_fork()
+        return self._workers
 
     def qualify(self, name: str) -> str:
         return f"{self._namespace}.{name}" if self._namespace else name
@@ -88,17 +111,49 @@ class Session:
     def deadline(self) -> float:
         return time.monotonic() + self.send_timeout
 
-    def submit(self, work: Coroutine[Any, Any, T]) -> Future[T]:
-        """Starts work that needs the client to be open."""
-        if self._is_closed:
-            work.close()
-            raise closed("client")
-        _open_sessions.add(self)
-        return runtime.submit(work)
+    def check_host(self) -> None:
+        """Raises an error with the remedy if calls cannot work here."""
+        self._follow_fork()
+        require_real_threads()
+        if self.is_async:
+            refuse_trio()
+        if self._process.is_grpc_broken:
+            raise ForkError(
+                "INVALID_REQUEST",
+                "the parent process was calling a broker when it forked without Python's fork hooks, and "
+                "gRPC does not survive that; start workers and producers after the fork, as with uWSGI's "
+                "--lazy-apps, or close them before it",
+            )
 
-    def submit_write(self, work: Coroutine[Any, Any, T]) -> Future[T]:
-        """Starts work that `close` waits for."""
-        future = self.submit(work)
+    def submit(self, work: Coroutine[Any, Any, T], limit: float | None = None) -> Future[T]:
+        """Starts work that needs the client to be open."""
+        try:
+            self.check_host()
+            if self._is_closed:
+                raise closed("client")
+        except BaseException:
+            work.close()
+            raise
+        if self._registration is None:
+            self._register()
+        return runtime.submit(work, limit)
+
+    def _register(self) -> None:
+        """The exit closes a registered session, and so does the garbage collector."""
+        connections, process = self.connections, self._process
+
+        def on_drop(registration: weakref.ref[Session]) -> None:
+            _registered.discard(registration)
+            if process is runtime.process and not sys.is_finalizing():
+                connections.abandon()
+
+        self._registration = weakref.ref(self, on_drop)
+        _registered.discard(self._registration)  # It may equal one that the parent process has made.
+        _registered.add(self._registration)
+
+    def submit_write(self, work: Coroutine[Any, Any, T], *, is_series: bool = False) -> Future[T]:
+        """Starts work that `close` waits for. It has `send_timeout` in all, or in a series for each call."""
+        future = self.submit(work, None if is_series else self.send_timeout + OVERTIME_SECONDS)
         self._writes.add(future)
         future.add_done_callback(self._writes.discard)
         return future
@@ -146,28 +201,35 @@ class Session:
     def forget_declaration(self, key: bytes) -> None:
         self._declarations.pop(key, None)
 
-    def stop_workers(self, timeout: float) -> None:
+    def stop_workers(self, timeout: float | None) -> None:
         for worker in list(self.workers):
             worker.stop(timeout)
+
+    async def finish_workers(self) -> None:
+        """Waits until the workers that were stopped have ended, and leaves their errors to `close`."""
+        stopped = list(self.workers)
+        await self.changes.until(lambda: all(worker.has_ended for worker in stopped))
 
     async def run(self) -> None:
         """Waits until all workers have ended. If one fails, stops the others and raises its error."""
         await self.changes.until(lambda: not self.workers or any(each.error for each in list(self.workers)))
-        await self._close_workers(CLOSE_SECONDS)
+        await self._close_workers(None)
 
-    async def _close_workers(self, timeout: float) -> None:
+    async def _close_workers(self, timeout: float | None) -> None:
         self.stop_workers(timeout)
         await _finish_all(worker.wait() for worker in list(self.workers))
 
     def reopen(self) -> None:
         """Lets a `with` block be entered again, as the tests of a web service do with its lifespan."""
-        if self not in _open_sessions:
+        self._follow_fork()
+        if self._registration is None:
             self._is_closed = self.connections.is_closed = False
 
-    def close(self, timeout: float) -> Future[None]:
+    def close(self, timeout: float | None) -> Future[None]:
         """Starts the shutdown. A second call with a shorter timeout shortens the first one."""
-        if self in _open_sessions and not runtime.is_forked:
-            return runtime.submit(self._close(timeout))
+        self._follow_fork()
+        if self._registration:
+            return runtime.submit(self._close(self.shutdown_timeout if timeout is None else timeout))
         self._is_closed = True
         nothing: Future[None] = Future()
         nothing.set_result(None)
@@ -185,9 +247,10 @@ class Session:
                 producers = [producer.close(left) for producer in list(self.producers)]
                 await _finish_all([*producers, self._await_writes(left)])
             finally:
-                self.connections.close()
                 self._declarations.clear()
-                _open_sessions.discard(self)
+                await self.connections.close()
+                _registered.discard(self._registration)
+                self._registration = None
 
     async def _await_writes(self, timeout: float) -> None:
         writes = [asyncio.wrap_future(write) for write in list(self._writes)]
@@ -201,23 +264,10 @@ async def _finish_all(steps: Iterable[Awaitable[None]]) -> None:
             raise outcome
 
 
-_open_sessions: set[Session] = set()
+_registered: set[weakref.ref[Session] | None] = set()
 
 
-def _drain_at_exit() -> None:
-    for session in [] if runtime.is_forked else list(_open_sessions):
-        for producer in list(session.producers):
-            if not runtime.submit(producer.drain(CLOSE_SECONDS)).result():
-                log.error("the process is exiting, but a producer still has unconfirmed records")
-
-
-def _close_at_exit() -> None:
-    for closing in [session.close(CLOSE_SECONDS) for session in list(_open_sessions)]:
-        if error := closing.exception():
-            log.error("a client was closed at the exit: %s", error)
-
-
-# The first hook runs while gRPC can still start threads, and also in the children of `multiprocessing`.
-# It must not close the clients, because other threads of the application may still be using them.
-getattr(threading, "_register_atexit", atexit.register)(_drain_at_exit)
-atexit.register(_close_at_exit)
+def open_sessions() -> list[Session]:
+    """Returns the sessions that this process has used and not closed."""
+    sessions = [registration and registration() for registration in list(_registered)]
+    return [session for session in sessions if session and session._process is runtime.process]

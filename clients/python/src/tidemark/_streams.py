@@ -14,7 +14,8 @@ from typing import Any, Generic, TypeVar
 import grpc
 from google.protobuf.message import Message
 
-from ._connections import Connection, Connections, Retries, path_of
+from ._connection import Connection
+from ._connections import Connections, Retries, path_of
 from ._errors import TidemarkError, from_status, network_error
 from ._runtime import runtime
 from ._security import Metadata
@@ -40,7 +41,7 @@ class Stream(Generic[R]):
         self, series: StreamSeries[R], connection: Connection, first: Message, login: Metadata
     ) -> None:
         self._series = series
-        self._address = connection.address
+        self._connection = connection
         self._loop = asyncio.get_running_loop()
         # Each call needs its own queue, because a failed call takes one more request and drops it.
         self._requests: queue.SimpleQueue[Message | None] = queue.SimpleQueue()
@@ -110,6 +111,7 @@ class Stream(Generic[R]):
         try:
             for response in self._call:
                 self._series.connections.is_verified = True
+                self._connection.answered_at = time.monotonic()
                 is_heartbeat = response.HasField("heartbeat") and not getattr(response, "resume_token", b"")
                 if is_heartbeat:
                     self._loop.call_soon_threadsafe(self._on_heartbeat)
@@ -118,7 +120,7 @@ class Stream(Generic[R]):
                 if self._room and not self._is_cancelled:
                     self._room.acquire()
             if self._is_sending:
-                end = network_error(f"{self._address} has ended the stream early")
+                end = network_error(f"{self._connection.address} has ended the stream early")
         except grpc.RpcError as error:
             end = from_status(error)
         except ValueError as error:  # The channel was closed.
@@ -140,7 +142,7 @@ class Stream(Generic[R]):
         self._silent_ticks = 0 if self._responses else self._silent_ticks + 1
         if self._series.is_too_silent(self._silent_ticks):
             seconds = self._silent_ticks * TICK_SECONDS
-            self.fail(network_error(f"{self._address} has sent nothing for {seconds:g} s"))
+            self.fail(network_error(f"{self._connection.address} has sent nothing for {seconds:g} s"))
         else:
             self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
 
@@ -156,7 +158,7 @@ class StreamSeries(Generic[R]):
         self.heard_at = 0.0
         """When the last response or heartbeat has arrived."""
         self.connections = connections
-        self.retries = Retries(connections, subject)
+        self.retries = Retries(connections, subject, is_endless=True)
         self._patience_ticks = SILENT_TICKS
         self._lively_ticks = 0
 

@@ -13,7 +13,7 @@ from ._errors import TidemarkError, closed, log
 from ._handlers import Handler
 from ._middleware import Incoming
 from ._runtime import Changes, first_of, runtime
-from ._session import CLEANUP_SECONDS, CLOSE_SECONDS, Session
+from ._session import CLEANUP_SECONDS, Session
 from ._status import WorkerState, WorkerStatus
 from ._streams import StreamSeries
 from ._visit import Visit
@@ -43,6 +43,7 @@ class WorkerCore(abc.ABC):
         self._is_stopping = False
         self._is_leaving = False
         self._has_ended = False
+        self._owner = runtime.process
         self._out_of_time = asyncio.Event()
 
     @abc.abstractmethod
@@ -116,20 +117,27 @@ class WorkerCore(abc.ABC):
             self._handler.release()
             raise
 
-    def stop(self, timeout: float) -> None:
+    @property
+    def has_ended(self) -> bool:
+        return self._has_ended
+
+    def stop(self, timeout: float | None) -> None:
         """Starts no further handler, and abandons the running ones after the earliest timeout."""
         self._is_stopping = True
-        loop = runtime.loop
-        loop.call_soon_threadsafe(self._changes.notify)
-        loop.call_soon_threadsafe(loop.call_later, timeout, self._out_of_time.set)
+        if self._owner is runtime.process and not self._has_ended:
+            seconds = self._session.shutdown_timeout if timeout is None else timeout
+            self._owner.call_soon(self._changes.notify)
+            self._owner.call_soon(self._owner.loop.call_later, seconds, self._out_of_time.set)
 
     async def ready(self) -> None:
+        runtime.require_own(self._owner, "worker")
         await self._changes.until(lambda: self._token or self._has_ended)
         if self._has_ended:
             await self.wait()
             raise closed("worker")
 
     async def wait(self) -> None:
+        runtime.require_own(self._owner, "worker")
         await self._changes.until(lambda: self._has_ended)
         self._session.workers.discard(self)
         self._session.changes.notify()
@@ -154,7 +162,7 @@ class WorkerCore(abc.ABC):
         if self.error is None:
             self.error = error
             log.error("%s stops: %s", self._subject, error)
-            self.stop(CLOSE_SECONDS)
+            self.stop(None)
 
     async def _supervise(
         self, visit: Visit, work: Coroutine[Any, Any, None], limit: float, subject: object
@@ -187,13 +195,13 @@ class WorkerCore(abc.ABC):
     def _may_call_handler(self) -> bool:
         """Runs in the handler's thread or loop."""
         if not self._is_stopping and self._handler.has_lost_loop:
-            self.stop(CLOSE_SECONDS)
+            self.stop(None)
         return not self._is_stopping
 
     def _is_interruption(self, error: BaseException) -> bool:
         """Runs in the handler's thread or loop. Tells the end of the program from a failed attempt."""
         if isinstance(error, (KeyboardInterrupt, SystemExit)) and self._handler.is_async:
-            self.stop(CLOSE_SECONDS)
+            self.stop(None)
             raise error  # A signal has arrived in the main thread, and must end its loop.
         return not self._may_call_handler() and self._handler.has_lost_loop
 

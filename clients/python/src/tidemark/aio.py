@@ -14,7 +14,8 @@ from ._aio_queue import Queue
 from ._aio_worker import Worker, handler_of
 from ._data import Special
 from ._group_worker import GroupWorker
-from ._handles import ClientHandle, DeliveryHandle, TopicHandle
+from ._handles import ClientHandle, DeliveryHandle, ProducerHandle, TopicHandle
+from ._hosts import refuse_trio
 from ._middleware import Sends
 from ._new_jobs import AddedJob, Flow
 from ._options import (
@@ -30,8 +31,8 @@ from ._producer import BUFFER_BYTES, ProducerCore
 from ._queue import QueueCore, adding_flow
 from ._records import Receipt, Record
 from ._runtime import Cursor, runtime
-from ._session import CLOSE_SECONDS, Session
-from ._signals import exit_on_sigterm, stop_workers_on_signals, waking_loop
+from ._session import Session
+from ._signals import exit_loop_on_sigterm, stop_workers_on_signals, waking_loop
 from ._topic import TopicCore
 from ._transaction import Transaction, commit_alone
 from ._waiting import wait_async
@@ -51,7 +52,9 @@ def connect(brokers: str | Sequence[str] | None = None, **options: Unpack[Connec
     `brokers` are addresses as HOST:PORT, in a list or separated by commas. The default is TIDEMARK_BROKERS,
     and then localhost:9290. Raises InvalidRequestError for an invalid address or option.
     """
-    return Client(Session(brokers, **options))
+    session = Session(brokers, **options)
+    session.is_async = True
+    return Client(session)
 
 
 class Client(ClientHandle):
@@ -128,8 +131,8 @@ class Client(ClientHandle):
         with stop_workers_on_signals(self._session), waking_loop():
             await wait_async(self._session.submit(self._session.run()))
 
-    async def close(self, timeout: float = CLOSE_SECONDS) -> None:
-        """Closes workers and producers within about `timeout` seconds, and raises their unseen errors."""
+    async def close(self, timeout: float | None = None) -> None:
+        """Closes workers and producers within `timeout` or `shutdown_timeout`. Raises their unseen errors."""
         try:
             await asyncio.shield(asyncio.wrap_future(self._session.close(timeout)))
         except asyncio.CancelledError:
@@ -137,9 +140,9 @@ class Client(ClientHandle):
             raise
 
     async def __aenter__(self) -> Client:
+        refuse_trio()
         self._session.reopen()
-        self._signals.enter_context(exit_on_sigterm())
-        self._signals.enter_context(waking_loop())
+        self._signals.enter_context(exit_loop_on_sigterm())
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -203,11 +206,8 @@ class Topic(TopicHandle[T]):
         return Worker(GroupWorker([self._core], group, handler_of(handler), "transactions", **options))
 
 
-class Producer(Generic[T]):
+class Producer(ProducerHandle, Generic[T]):
     """Sends records in batches. With `acks="all"`, it stores each one once and in order."""
-
-    def __init__(self, core: ProducerCore) -> None:
-        self._core = core
 
     async def send(
         self, data: T | Special, *, key: str | bytes | None = None, **options: Unpack[RecordOptions]
@@ -231,7 +231,8 @@ class Producer(Generic[T]):
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        await self.close(None if kind is None else min(CLOSE_SECONDS, self._core.session.send_timeout))
+        session = self._core.session
+        await self.close(None if kind is None else min(session.shutdown_timeout, session.send_timeout))
 
 
 class Delivery(DeliveryHandle):
