@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import json
+import math
 import re
 from collections.abc import Callable
 from datetime import date, time
@@ -34,6 +35,15 @@ NULL: Final[Literal[Special.NULL]] = Special.NULL
 """The data of a record whose value is the JSON text `null`."""
 
 
+def _require_finite(data: object) -> None:
+    """Pydantic would turn NaN and the infinities into null where a field has no exact type."""
+    if isinstance(data, float) and not math.isfinite(data):
+        raise ValueError(f"{data} has no JSON form; convert it to None or a str")
+    if isinstance(data, (dict, list, tuple, set)):
+        for each in data.values() if isinstance(data, dict) else data:
+            _require_finite(each)
+
+
 def _plain(data: Any) -> Any:
     """Converts a value that the `json` module does not know. Pydantic is recognized without importing it."""
     if data is NULL:
@@ -47,6 +57,7 @@ def _plain(data: Any) -> Any:
     if isinstance(data, enum.Enum):
         return data.value
     if hasattr(data, "model_dump"):
+        _require_finite(data.model_dump(mode="python"))
         return data.model_dump(mode="json")
     if dataclasses.is_dataclass(data) and not isinstance(data, type):
         return {field.name: getattr(data, field.name) for field in dataclasses.fields(data)}
