@@ -1,6 +1,9 @@
 import asyncio
 import contextlib
+import os
+import shlex
 from concurrent.futures import Future
+from pathlib import Path
 
 import pytest
 from scripted_broker import ScriptedBroker
@@ -8,6 +11,12 @@ from scripted_broker import ScriptedBroker
 import tidemark
 from tidemark import _calls, _producer, _streams, _worker
 from tidemark._runtime import runtime
+
+pytest_plugins = ["tidemark.pytest_plugin"]
+
+# The tests run a node of this repository, which `make build` must have built.
+CLI = Path(__file__).parents[3] / "packages/cli/dist/main.js"
+os.environ["TIDEMARK_COMMAND"] = shlex.join(["node", str(CLI)])
 
 
 @pytest.fixture

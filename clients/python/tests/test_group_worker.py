@@ -2,23 +2,25 @@ import pytest
 from scripted_broker import Gate, Hanging
 
 import tidemark
+from tidemark import _gate, _visit, _worker
 
 
 def place(partition):
     return {"topic": "t", "partition": partition}
 
 
-def join(broker, token=b"token"):
+def join(broker, token=b"token", counts_attempts=False):
     call = broker.accept("ConsumeRecords")
     request = call.take().join
-    call.send(joined={"resume_token": token})
+    call.send(joined={"resume_token": token, "counts_attempts": counts_attempts})
     call.send(assigned={"positions": [place(0), place(1)]})
     return call, request
 
 
-def deliver(call, partition, *offsets):
+def deliver(call, partition, *offsets, **fields):
     records = [
-        {**place(partition), "offset": at, "delivery_id": b"%d:%d" % (partition, at)} for at in offsets
+        {**place(partition), "offset": at, "delivery_id": b"%d:%d" % (partition, at), **fields}
+        for at in offsets
     ]
     call.send(records={"records": records, "delivery_id": b"message %d:%d" % (partition, offsets[0])})
 
@@ -172,3 +174,97 @@ def test_a_transform_stops_after_a_conflict_that_a_resume_cannot_solve(broker, c
     call.end()
     with pytest.raises(tidemark.ConflictError):
         worker.wait()
+
+
+def take_report(call, event):
+    report = call.take().attempt
+    assert report.WhichOneof("event") == event
+    return report
+
+
+def test_a_suspect_waits_for_other_workers_and_for_the_broker(broker, client, monkeypatch):
+    monkeypatch.setattr(_gate, "PATIENCE_SECONDS", 600)
+    client.topic("t").process("other", other := Gate())
+    other_call, _ = join(broker)
+    deliver(other_call, 0, 0)
+    other.entered.get()
+    client.topic("t").process("g", gate := Gate())
+    call, _ = join(broker, counts_attempts=True)
+    deliver(call, 0, 0, suspect=True, used_attempts=1)
+    call.heartbeat.wait()
+    assert call.requests.empty()
+    other.open()
+    begun = take_report(call, "begun")
+    deliver(other_call, 0, 1)
+    call.fail()
+    call, resume = join(broker, counts_attempts=True)
+    assert resume.held_delivery_ids == [b"0:0"] and take_report(call, "begun") == begun
+    assert gate.entered.empty()
+    call.send(attempt_stored=begun)
+    assert gate.entered.get().attempt == 2
+    gate.open()
+    acknowledged = call.take().acknowledge
+    assert other.entered.empty()
+    call.send(acknowledged=acknowledged)
+    assert other.entered.get().offset == 1
+
+
+def test_a_suspect_runs_unannounced_beside_a_slow_handler(broker, client, monkeypatch):
+    monkeypatch.setattr(_gate, "PATIENCE_SECONDS", 0.01)
+    client.topic("t").process("g", gate := Gate())
+    call, _ = join(broker, counts_attempts=True)
+    deliver(call, 1, 0)
+    gate.entered.get()
+    deliver(call, 0, 0, suspect=True)
+    assert gate.entered.get().partition == 0 and call.requests.empty()
+
+
+def test_a_stop_takes_back_the_attempt_of_a_suspect_that_has_not_run(broker, client):
+    worker = client.topic("t").process("g", Gate())
+    call, _ = join(broker, counts_attempts=True)
+    deliver(call, 0, 0, suspect=True)
+    take_report(call, "begun")
+    worker.stop()
+    take_report(call, "postponed")
+
+
+def test_a_handler_that_swallows_its_cancellation_is_abandoned(broker, in_loop, monkeypatch):
+    monkeypatch.setattr(_visit, "GRACE_SECONDS", 0)
+    hanging = Hanging()
+    in_loop(lambda client: client.topic("t").process("g", hanging.handle, max_processing_time=1, backoff=7))
+    call, _ = join(broker, counts_attempts=True)
+    deliver(call, 0, 0, 1)
+    assert take_report(call, "timed_out").timed_out.delay_ms == 7000
+    assert hanging.entered.get().is_lost
+    hanging.open()
+
+
+def test_a_worker_takes_no_work_while_too_many_handlers_are_abandoned(broker, client, monkeypatch):
+    monkeypatch.setattr(_visit, "GRACE_SECONDS", 0)
+    monkeypatch.setattr(_worker, "MAX_ABANDONED", 1)
+    worker = client.topic("t").process("g", gate := Gate(), max_processing_time=1, backoff=600)
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    assert len(call.take().pause.partitions) == 2
+    assert (worker.status().abandoned, client.is_healthy()) == (1, False)
+    gate.open()
+    assert len(call.take().pause.partitions) == 1 and client.is_healthy()
+
+
+@pytest.mark.parametrize("is_revoked", [True, False])
+def test_a_failure_and_its_backoff_end_with_the_assignment(broker, client, is_revoked):
+    client.topic("t").process("g", gate := Gate(), backoff=600)
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    gate.open(ValueError())
+    assert call.take().HasField("pause")
+    if is_revoked:
+        call.send(revoked={"positions": [place(0)]})
+    else:
+        call.fail()
+        call = broker.accept("ConsumeRecords")
+        call.send(joined={"resume_token": b"token"})
+        call.send(assigned={"positions": [place(1)]})
+    call.send(assigned={"positions": [place(0)]})
+    deliver(call, 0, 0)
+    assert [gate.entered.get().attempt for _ in range(2)] == [1, 1]

@@ -125,3 +125,27 @@ def test_a_queue_is_declared_again_after_a_worker_has_seen_its_deletion(broker, 
         broker.accept("ProcessJobs").fail("NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION: it was deleted")
         with pytest.raises(tidemark.NotFoundError):
             worker.wait()
+
+
+def test_heartbeats_before_a_broker_has_accepted_the_worker_hold_no_job(broker, in_loop):
+    hanging = Hanging()
+    in_loop(lambda client: client.queue("q").process(hanging.handle))
+    call, _ = start(broker, b"a")
+    hanging.begun.get()
+    call.send(started={"resume_token": b"token", "hold_ms": 4000})
+    call.fail()
+    call = broker.accept("ProcessJobs")
+    while hanging.entered.empty():
+        call.send(heartbeat={})
+        call.heartbeat.clear()
+        call.heartbeat.wait()
+    hanging.open()
+    call.take()
+    assert call.take().update.results[0].HasField("released")
+
+
+def test_the_timeout_of_a_job_replaces_the_limit_of_its_worker(broker, client):
+    client.queue("q").process(Gate(), max_processing_time=0.001)
+    call, _ = start(broker)
+    call.send(job={"delivery_id": b"a", "headers": [{"key": "tidemark.job.timeout", "value": b"1s"}]})
+    assert "time limit of 1 s" in call.take().update.results[0].failed.error

@@ -3,11 +3,9 @@
 import asyncio
 import dataclasses
 import queue
-import re
 import signal
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
@@ -16,19 +14,12 @@ from tidemark.v1.admin_pb2 import DeleteTopicRequest, DeleteTopicResponse, ListT
 from tidemark.v1.admin_pb2_grpc import AdminServiceStub
 from tidemark.v1.queues_pb2 import FindJobRequest, FindJobResponse
 
-CLI = Path(__file__).parents[3] / "packages/cli/dist/main.js"
 MIB = 1024 * 1024
 
 
-@pytest.fixture(scope="module")
-def address():
-    command = ["node", CLI, "dev", "--port", "0", "--kafka-port", "0"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as node:
-        try:
-            yield next(found[1] for line in node.stdout if (found := re.search(r"clients +(\S+:\d+)", line)))
-        finally:
-            node.terminate()
-            node.communicate()
+@pytest.fixture
+def address(tidemark_node):
+    return tidemark_node.address
 
 
 @pytest.fixture

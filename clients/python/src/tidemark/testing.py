@@ -70,7 +70,7 @@ class Node:
         if not (greeting := self._supervisor.stdout.readline()):
             self.stop()
             raise RuntimeError(f"`{shlex.join(command)}` has ended early; its error is on stderr")
-        self.address: str = json.loads(greeting)["nodes"][0]["addresses"]["CLIENT"]
+        self.address: str = json.loads(greeting)["addresses"]["CLIENT"]
         """The HOST:PORT for `connect`."""
 
     def stop(self) -> None:

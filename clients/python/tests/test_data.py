@@ -1,0 +1,108 @@
+"""The types of Python as data. The shared suite compares the stored values of all libraries."""
+
+from __future__ import annotations
+
+import enum
+import json
+from dataclasses import dataclass, field
+from datetime import date, datetime, time, timezone
+from decimal import Decimal
+from typing import Any, Literal
+from uuid import UUID
+
+import pytest
+
+import tidemark
+from tidemark.testing import make_job, make_record
+
+offline = tidemark.connect("127.0.0.1:1")
+NOON = datetime(2027, 1, 4, 12, 0, 0, 123456, timezone.utc)
+
+
+class Color(enum.Enum):
+    RED = 1
+
+
+@dataclass
+class Order:
+    id: UUID
+    total: Decimal
+    at: datetime
+    window: tuple[date, time]
+    color: Color = Color.RED
+    kind: Literal["a", "b"] = "a"
+    counts: dict[int, list[float]] = field(default_factory=dict)
+    extra: Any = None
+    replaces: Order | None = None
+
+
+def order(**fields):
+    return Order(UUID(int=7), Decimal("0.10"), NOON, (NOON.date(), NOON.time()), **fields)
+
+
+def read(kind, text):
+    return make_record(text.encode(), topic=offline.topic("t", type=kind)).data
+
+
+def test_a_dataclass_comes_back_with_its_types():
+    sent = order(counts={1: [0.1]}, extra={"ratio": 0.1, "big": 2**70}, replaces=order())
+    assert make_record(sent, topic=offline.topic("t", type=Order)).data == sent
+    assert make_job([sent], queue=offline.queue("q", type=list[Order])).data == [sent]
+    assert make_job(queue=offline.queue("q", type=Order)).data is None
+
+
+def test_a_pydantic_model_comes_back_with_its_types():
+    pydantic = pytest.importorskip("pydantic")
+    aliased = (datetime, pydantic.Field(alias="createdAt"))
+    model = pydantic.create_model("Model", id=(UUID, ...), total=(Decimal, ...), at=aliased)
+    sent = model(id=UUID(int=7), total=Decimal("0.10"), createdAt=NOON)
+    assert make_record(sent, topic=offline.topic("t", type=model)).data == sent
+    assert make_record([sent], topic=offline.topic("t", type=list[model])).data == [sent]
+
+
+@pytest.mark.parametrize("kind", [float, Any])
+def test_a_pydantic_model_does_not_turn_nan_into_null(kind):
+    model = pytest.importorskip("pydantic").create_model("Model", ratio=(kind, ...))
+    with pytest.raises(tidemark.InvalidRequestError):
+        make_record(model(ratio=float("nan")))
+
+
+def test_values_of_other_languages_are_read_exactly():
+    assert read(Decimal, "0.12345678901234567890123") == Decimal("0.12345678901234567890123")
+    assert read(datetime, '"2027-01-04T12:00:00.123456000Z"') == NOON
+    known = json.loads(make_record(order()).value)
+    assert read(Order, json.dumps({**known, "added later": 1})) == order()
+
+
+@pytest.mark.parametrize(("kind", "text"), [(int, "1.5"), (int, "true"), (str, "1"), (Order, "{}")])
+def test_a_value_of_another_type_is_not_converted(kind, text):
+    with pytest.raises(tidemark.UnrecoverableError):
+        read(kind, text)
+
+
+def test_a_type_without_a_json_form_is_refused_at_once():
+    with pytest.raises(tidemark.InvalidRequestError, match="pass a deserializer"):
+        offline.topic("t", type=list[complex])
+
+
+@pytest.mark.parametrize(
+    "data", [{1: "a", "1": "b"}, [{"null": 1, None: 2}], {1}, [b"x"], "\ud800", [tidemark.TOMBSTONE]]
+)
+def test_data_that_json_would_change_is_refused(data):
+    with pytest.raises(tidemark.InvalidRequestError, match="cannot be serialized"):
+        make_record(data)
+
+
+def test_only_the_serializer_of_other_data_can_make_a_tombstone():
+    topic = offline.topic("t", serializer=lambda data: None)
+    assert make_record("gone", topic=topic).is_tombstone
+    with pytest.raises(tidemark.InvalidRequestError):
+        make_record(tidemark.NULL, topic=topic)
+
+
+def test_a_serializer_that_says_later_uses_no_attempt():
+    def later(data):
+        raise tidemark.RetryAfter(3)
+
+    with pytest.raises(tidemark.Postpone):
+        make_job().transaction.send(offline.topic("t", serializer=later), 1)
