@@ -268,3 +268,14 @@ def test_a_failure_and_its_backoff_end_with_the_assignment(broker, client, is_re
     call.send(assigned={"positions": [place(0)]})
     deliver(call, 0, 0)
     assert [gate.entered.get().attempt for _ in range(2)] == [1, 1]
+
+
+def test_a_resume_holds_the_record_of_an_unanswered_report(broker, client):
+    client.topic("t").process("g", gate := Gate(), backoff=600)
+    call, _ = join(broker, counts_attempts=True)
+    deliver(call, 0, 0, 1)
+    gate.open(ValueError())
+    failed = take_report(call, "failed")
+    call.fail()
+    call, resume = join(broker, counts_attempts=True)
+    assert resume.held_delivery_ids == [b"0:0"] and take_report(call, "failed") == failed

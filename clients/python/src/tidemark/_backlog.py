@@ -56,11 +56,12 @@ class Backlog:
         with self._lock:
             return self.records[count : self.begun]
 
-    def drop_waiting(self) -> ReceivedRecord | None:
-        """Forgets the records that have not begun, and returns the first of them."""
+    def drop_waiting(self, keep: int = 0) -> ReceivedRecord | None:
+        """Forgets the records that have not begun, except the first `keep`. Returns the first dropped one."""
         with self._lock:
-            first = self.records[self.begun] if self.begun < len(self.records) else None
-            del self.records[self.begun :], self._origins[self.begun :]
+            start = max(self.begun, keep)
+            first = self.records[start] if start < len(self.records) else None
+            del self.records[start:], self._origins[start:]
             return first
 
     def end_turn(self, count: int) -> tuple[list[ReceivedRecord], list[Origin]]:

@@ -18,6 +18,8 @@ from ._options import Serializer
 
 Deserializer = Callable[[bytes], Any]
 
+_BINARY = (bytes, bytearray, memoryview)
+
 
 class Special(enum.Enum):
     """The two things that None could mean as the data of a record."""
@@ -89,7 +91,7 @@ def to_json(data: object) -> str:
 
 def bytes_or_json(data: object) -> bytes | str:
     """The default serializer."""
-    return bytes(data) if isinstance(data, (bytes, bytearray, memoryview)) else to_json(data)
+    return bytes(data) if isinstance(data, _BINARY) else to_json(data)
 
 
 def _refusal(message: str) -> InvalidRequestError:

@@ -27,6 +27,7 @@ class Gate:
     async def enter(self, *, alone: bool) -> AsyncIterator[bool]:
         """Waits until the turn may run. Yields whether it has the client to itself."""
         if alone:
+            await asyncio.sleep(0)  # The turns that have waited for the previous suspect go first.
             async with self._suspects:
                 self._is_closed = True
                 try:

@@ -61,7 +61,7 @@ class GroupMember(WorkerCore):
         others = [
             each._join
             for each in list(self._session.workers)
-            if isinstance(each, GroupMember) and not each._has_ended
+            if isinstance(each, GroupMember) and not each.has_ended
         ]
         taken = {join.member for join in others if join.group == self._join.group}
         name, copy = self._join.member, 0
@@ -124,14 +124,10 @@ class GroupMember(WorkerCore):
             report.begun.SetInParent()
         else:
             getattr(report, event).CopyFrom(pb.AttemptDelay(delay_ms=milliseconds(delay)))
+        partition.is_given_up = event == "timed_out"
         self._flush()  # A report is only valid for the oldest record that is not acknowledged.
         if self._is_accepted:
-            self._send_report(partition)
-
-    def _send_report(self, partition: Partition) -> None:
-        if partition.report:
-            partition.is_given_up = partition.report.HasField("timed_out")
-            self._send(pb.ConsumeRecordsRequest(attempt=partition.report))
+            self._send(pb.ConsumeRecordsRequest(attempt=report))
 
     async def _prepare(self) -> None:
         for topic in [] if self._token else self._topics.values():
@@ -163,8 +159,11 @@ class GroupMember(WorkerCore):
     def _drop_waiting(self) -> None:
         """The next stream delivers these records again, unless another member has them by then."""
         for partition in self._partitions.values():
-            partition.backlog.is_recalled = False
-            partition.backlog.drop_waiting()
+            backlog, report = partition.backlog, partition.report
+            backlog.is_recalled = False
+            # A report can only be repeated for a record that the member still holds.
+            is_reported = report and backlog.records and backlog.records[0].delivery_id == report.delivery_id
+            backlog.drop_waiting(keep=1 if is_reported else 0)
 
     def _on_response(self, response: pb.ConsumeRecordsResponse) -> None:
         match response.WhichOneof("kind"):
@@ -203,9 +202,10 @@ class GroupMember(WorkerCore):
             return  # Only the token has changed.
         self._is_accepted = True
         for partition in self._partitions.values():
-            partition.is_given_up = False
-            partition.report = partition.report if joined.counts_attempts else None
-            self._send_report(partition)
+            report = partition.report = partition.report if joined.counts_attempts else None
+            partition.is_given_up = report is not None and report.HasField("timed_out")
+            if report:
+                self._send(pb.ConsumeRecordsRequest(attempt=report))
 
     def _on_assigned(self, places: set[Place]) -> None:
         if self._awaits_assignment:

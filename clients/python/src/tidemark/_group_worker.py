@@ -181,22 +181,24 @@ class GroupWorker(GroupMember):
     async def _call_handler(self, partition: Partition, backlog: Backlog, turn: _Turn) -> None:
         """Runs in the handler's thread or loop."""
         call = turn.run.call
-        function, deserializer = turn.function, self._topics[partition.topic].deserializer
-        limit, seconds = (1, 0.0) if turn.is_single else (self._max_records, TURN_SECONDS[self._mode])
+        if not self._may_call_handler():
+            return
+        function, call, mode = turn.function, turn.run.call, self._mode
+        deserializer, number = self._topics[partition.topic].deserializer, partition.number
+        limit, seconds = (1, 0.0) if turn.is_single else (self._max_records, TURN_SECONDS[mode])
         end_at, output_bytes = time.monotonic() + seconds, 0
         transaction = None
         try:
-            while self._may_call_handler() and not self._pauses.get(partition.number, self._pauses_all):
+            while not self._is_stopping and not self._pauses.get(number, self._pauses_all):
                 if not (messages := backlog.begin(turn, limit)):
                     break
-                if self._mode == "records":
+                if mode == "records":
                     result = call(function, Record(messages[0], deserializer, turn))
-                elif self._mode == "batches":
+                elif mode == "batches":
                     result = call(function, [Record(message, deserializer, turn) for message in messages])
                 else:
-                    result = call(
-                        function, Record(messages[0], deserializer, turn), transaction := Transaction()
-                    )
+                    transaction = Transaction()
+                    result = call(function, Record(messages[0], deserializer, turn), transaction)
                 if result is not None:
                     await turn.run.resolve(result)
                 if turn.is_lost:
