@@ -1245,8 +1245,12 @@ type WorkerStart struct {
 	// The size of the largest message that the worker accepts, at least 65,536. 0 means 4 MiB, the default of
 	// gRPC. A larger job is not sent: its attempt fails, and the worker gets a `warning`.
 	MaxMessageBytes int32 `protobuf:"varint,7,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Asks for `WorkerStarted.hold_ms`. To keep that promise, the broker renews locks more often, and reports a
+	// job as `lost` when its lock has not been renewed for half of the lock duration. On a resumed stream,
+	// `started` waits for up to `hold_ms` until the running jobs are locked for the new stream.
+	RequestHold   bool `protobuf:"varint,8,opt,name=request_hold,json=requestHold,proto3" json:"request_hold,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkerStart) Reset() {
@@ -1326,6 +1330,13 @@ func (x *WorkerStart) GetMaxMessageBytes() int32 {
 		return x.MaxMessageBytes
 	}
 	return 0
+}
+
+func (x *WorkerStart) GetRequestHold() bool {
+	if x != nil {
+		return x.RequestHold
+	}
+	return false
 }
 
 // The new stream takes over the jobs of the worker's earlier streams, which end with ABORTED. Stop reading
@@ -2149,8 +2160,10 @@ type WorkerStarted struct {
 	// The token names this worker in `WorkerResume`. It grants no permission.
 	ResumeToken []byte `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	// No other worker gets a job of this stream within this time after the last message that the broker has
-	// sent, unless the job is `lost`. A worker that has received nothing for that long should stop its jobs.
-	// Brokers of version 0.1.0 send 0.
+	// sent, unless the job is `lost` or has reached its time limit. A worker that has received nothing for that
+	// long should stop its jobs. Heartbeats before `started` do not count. While jobs run, the broker sends a
+	// message at least four times in this period. The value is 45% of the lock duration, and below
+	// `resume_timeout_ms`. It is 0 without `WorkerStart.request_hold`, and from brokers of version 0.1.0.
 	HoldMs        int32 `protobuf:"varint,2,opt,name=hold_ms,json=holdMs,proto3" json:"hold_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2344,7 +2357,9 @@ type DeliveredJob struct {
 	// The job is dead if this attempt fails.
 	LastAttempt bool `protobuf:"varint,9,opt,name=last_attempt,json=lastAttempt,proto3" json:"last_attempt,omitempty"`
 	// The revision with which the job was added. A follow-up job with the same ID needs a higher revision.
-	Revision      int32 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision int32 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The time limit of this attempt, if the job has one of its own. It replaces `max_processing_ms`.
+	TimeoutMs     int32 `protobuf:"varint,11,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2445,6 +2460,13 @@ func (x *DeliveredJob) GetLastAttempt() bool {
 func (x *DeliveredJob) GetRevision() int32 {
 	if x != nil {
 		return x.Revision
+	}
+	return 0
+}
+
+func (x *DeliveredJob) GetTimeoutMs() int32 {
+	if x != nil {
+		return x.TimeoutMs
 	}
 	return 0
 }
@@ -4919,7 +4941,7 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x05start\x18\x01 \x01(\v2\x18.tidemark.v1.WorkerStartH\x00R\x05start\x123\n" +
 	"\x06update\x18\x02 \x01(\v2\x19.tidemark.v1.WorkerUpdateH\x00R\x06update\x126\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x16.tidemark.v1.HeartbeatH\x00R\theartbeatB\x06\n" +
-	"\x04kind\"\xb2\x02\n" +
+	"\x04kind\"\xd5\x02\n" +
 	"\vWorkerStart\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x19\n" +
 	"\x05slots\x18\x02 \x01(\x05H\x00R\x05slots\x88\x01\x01\x12*\n" +
@@ -4927,7 +4949,8 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x11resume_timeout_ms\x18\x04 \x01(\x05R\x0fresumeTimeoutMs\x121\n" +
 	"\bliveness\x18\x05 \x01(\v2\x15.tidemark.v1.LivenessR\bliveness\x121\n" +
 	"\x06resume\x18\x06 \x01(\v2\x19.tidemark.v1.WorkerResumeR\x06resume\x12*\n" +
-	"\x11max_message_bytes\x18\a \x01(\x05R\x0fmaxMessageBytesB\b\n" +
+	"\x11max_message_bytes\x18\a \x01(\x05R\x0fmaxMessageBytes\x12!\n" +
+	"\frequest_hold\x18\b \x01(\bR\vrequestHoldB\b\n" +
 	"\x06_slots\"y\n" +
 	"\fWorkerResume\x12!\n" +
 	"\fresume_token\x18\x01 \x01(\fR\vresumeToken\x12#\n" +
@@ -4990,7 +5013,7 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"deliveryId\x12#\n" +
 	"\ralready_ended\x18\x02 \x01(\bR\falreadyEnded\x12,\n" +
 	"\x05error\x18\x03 \x01(\v2\x16.tidemark.v1.ItemErrorR\x05error\x12%\n" +
-	"\x0eduplicate_jobs\x18\x04 \x03(\x05R\rduplicateJobs\"\x97\x02\n" +
+	"\x0eduplicate_jobs\x18\x04 \x03(\x05R\rduplicateJobs\"\xb6\x02\n" +
 	"\fDeliveredJob\x12\x1f\n" +
 	"\vdelivery_id\x18\x01 \x01(\fR\n" +
 	"deliveryId\x12\x12\n" +
@@ -5003,7 +5026,9 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x04name\x18\b \x01(\tR\x04name\x12!\n" +
 	"\flast_attempt\x18\t \x01(\bR\vlastAttempt\x12\x1a\n" +
 	"\brevision\x18\n" +
-	" \x01(\x05R\brevision\"B\n" +
+	" \x01(\x05R\brevision\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\v \x01(\x05R\ttimeoutMs\"B\n" +
 	"\aLostJob\x12\x1f\n" +
 	"\vdelivery_id\x18\x01 \x01(\fR\n" +
 	"deliveryId\x12\x16\n" +

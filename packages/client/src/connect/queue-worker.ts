@@ -267,9 +267,16 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     return this.#consumer.suspend(options, CLEANUP_TIMEOUT_MS);
   }
 
-  #remoteMember({ worker, memberId, onFenced, resume }: RemoteOptions): RemoteMember<string, Uint8Array> {
+  #remoteMember({
+    worker,
+    memberId,
+    holdsJobs,
+    onFenced,
+    resume,
+  }: RemoteOptions): RemoteMember<string, Uint8Array> {
     return {
       memberId,
+      holdsJobs,
       onFenced,
       demand: worker,
       onBlocked: (record) => worker.onBlocked(record),

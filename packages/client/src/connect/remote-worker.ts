@@ -60,10 +60,11 @@ export interface RemoteOptions {
   /** Translates an error of this library into the worker's terms, before it is stored with a job. */
   readonly reword: (text: string) => string;
   /**
-   * The fixed ID with which the worker joins the share group. `RemoteMember` also explains `onFenced` and
-   * `resume`.
+   * The fixed ID with which the worker joins the share group. `RemoteMember` also explains the fields
+   * that follow.
    */
   readonly memberId: string;
+  readonly holdsJobs: boolean;
   readonly onFenced: () => void;
   readonly resume?:
     | {

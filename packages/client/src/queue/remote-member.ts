@@ -4,6 +4,12 @@ import type { ResumedRecord } from './lock-takeover.ts';
 import type { JobDemand } from './share-fetcher.ts';
 import type { ShareRecord } from './share-record.ts';
 
+/**
+ * A remote worker that hears nothing needs time to notice that. So a member that holds jobs aborts a job's
+ * signal while this part of its lock is still left.
+ */
+export const HOLD_PART = 0.45;
+
 export interface RemoteMember<K, V> {
   /**
    * The member ID, as built by `formatStreamMember`. The consumer rejoins with the same ID if the group
@@ -22,6 +28,8 @@ export interface RemoteMember<K, V> {
   readonly onFenced: () => void;
   /** Called when a job's result cannot be stored yet because the cluster is at a limit. */
   readonly onBlocked: (record: ConsumerRecord<K, V>) => void;
+  /** Whether the worker relies on `HOLD_PART`. */
+  readonly holdsJobs: boolean;
   readonly resume: MemberResume<K, V> | undefined;
 }
 

@@ -218,6 +218,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       acknowledger: this.#acknowledger,
       pendingResults: this.#pendingResults,
       maxProcessingMs,
+      holdsJobs: remote?.holdsJobs === true,
       onLate,
       onResult: (job, durationMs) => {
         this.#open.delete(job);

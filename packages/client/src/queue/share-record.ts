@@ -21,6 +21,7 @@ import { JobCompletion } from './job-completion.ts';
 import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 import type { PendingResults } from './pending-results.ts';
+import { HOLD_PART } from './remote-member.ts';
 
 /**
  * How a closing consumer leaves its running jobs locked, so that a remote worker can resume them after
@@ -38,6 +39,8 @@ export interface JobContext<K, V> {
   readonly acknowledger: Acknowledger;
   readonly pendingResults: PendingResults<ShareRecord<K, V>>;
   readonly maxProcessingMs: number;
+  /** See `RemoteMember.holdsJobs`. */
+  readonly holdsJobs: boolean;
   readonly onLate: (job: ShareRecord<K, V>, error: TidemarkError) => void;
   /** Called when the application has decided on the result, `durationMs` after it got the job. */
   readonly onResult: (job: ShareRecord<K, V>, durationMs: number) => void;
@@ -74,6 +77,8 @@ const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
  * be late and clocks can drift.
  */
 const LOCK_MARGIN = 0.05;
+/** A held job is renewed this often in a lock duration, which leaves it enough time for a failover. */
+const HELD_RENEWALS = 10;
 
 /**
  * A record that is locked for this consumer. Call exactly one of `accept`, `fail`, `release` and `reject`. A
@@ -143,7 +148,11 @@ export class ShareRecord<K, V> {
 
   /** When the lock has to be renewed next, in monotonic ms. @internal */
   get renewalAtMs(): number {
-    return this.#locked.lockedUntilMs - this.#locked.lockMs / 2;
+    const { lockedUntilMs, lockMs } = this.#locked;
+    if (!this.#context.holdsJobs) return lockedUntilMs - lockMs / 2;
+    // All jobs are renewed at the same steps, so that they share requests.
+    const stepMs = Math.ceil(lockMs / HELD_RENEWALS);
+    return (Math.floor((lockedUntilMs - lockMs) / stepMs) + 1) * stepMs;
   }
 
   /**
@@ -412,7 +421,7 @@ export class ShareRecord<K, V> {
     });
   }
 
-  /** Schedules the next renewal for half of the lock duration, which leaves the broker time to store it. */
+  /** Schedules the next renewal, which must leave the broker time to store it. */
   #renewLater(): void {
     this.#setTimer(this.renewalAtMs, () => {
       this.#checkLock();
@@ -448,7 +457,7 @@ export class ShareRecord<K, V> {
 
   get #safeUntilMs(): number {
     const { lockedUntilMs, lockMs } = this.#locked;
-    return lockedUntilMs - lockMs * LOCK_MARGIN;
+    return lockedUntilMs - lockMs * (LOCK_MARGIN + (this.#context.holdsJobs ? HOLD_PART : 0));
   }
 
   #checkLock(): void {

@@ -165,7 +165,7 @@ class DeleteRecurringJobResponse(_message.Message):
     def __init__(self, found: bool = ...) -> None: ...
 
 class DeliveredJob(_message.Message):
-    __slots__ = ["attempt", "data", "delivery_id", "headers", "id", "key", "last_attempt", "name", "revision", "topic"]
+    __slots__ = ["attempt", "data", "delivery_id", "headers", "id", "key", "last_attempt", "name", "revision", "timeout_ms", "topic"]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     DATA_FIELD_NUMBER: _ClassVar[int]
     DELIVERY_ID_FIELD_NUMBER: _ClassVar[int]
@@ -175,6 +175,7 @@ class DeliveredJob(_message.Message):
     LAST_ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     data: bytes
@@ -185,8 +186,9 @@ class DeliveredJob(_message.Message):
     last_attempt: bool
     name: str
     revision: int
+    timeout_ms: int
     topic: str
-    def __init__(self, delivery_id: _Optional[bytes] = ..., data: _Optional[bytes] = ..., id: _Optional[str] = ..., key: _Optional[str] = ..., attempt: _Optional[int] = ..., headers: _Optional[_Iterable[_Union[_types_pb2.Header, _Mapping]]] = ..., topic: _Optional[str] = ..., name: _Optional[str] = ..., last_attempt: bool = ..., revision: _Optional[int] = ...) -> None: ...
+    def __init__(self, delivery_id: _Optional[bytes] = ..., data: _Optional[bytes] = ..., id: _Optional[str] = ..., key: _Optional[str] = ..., attempt: _Optional[int] = ..., headers: _Optional[_Iterable[_Union[_types_pb2.Header, _Mapping]]] = ..., topic: _Optional[str] = ..., name: _Optional[str] = ..., last_attempt: bool = ..., revision: _Optional[int] = ..., timeout_ms: _Optional[int] = ...) -> None: ...
 
 class DiscardJobsRequest(_message.Message):
     __slots__ = ["all", "queue", "references"]
@@ -679,11 +681,12 @@ class WorkerResume(_message.Message):
     def __init__(self, resume_token: _Optional[bytes] = ..., stream_number: _Optional[int] = ..., delivery_ids: _Optional[_Iterable[bytes]] = ...) -> None: ...
 
 class WorkerStart(_message.Message):
-    __slots__ = ["liveness", "max_message_bytes", "max_processing_ms", "queue", "resume", "resume_timeout_ms", "slots"]
+    __slots__ = ["liveness", "max_message_bytes", "max_processing_ms", "queue", "request_hold", "resume", "resume_timeout_ms", "slots"]
     LIVENESS_FIELD_NUMBER: _ClassVar[int]
     MAX_MESSAGE_BYTES_FIELD_NUMBER: _ClassVar[int]
     MAX_PROCESSING_MS_FIELD_NUMBER: _ClassVar[int]
     QUEUE_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_HOLD_FIELD_NUMBER: _ClassVar[int]
     RESUME_FIELD_NUMBER: _ClassVar[int]
     RESUME_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     SLOTS_FIELD_NUMBER: _ClassVar[int]
@@ -691,10 +694,11 @@ class WorkerStart(_message.Message):
     max_message_bytes: int
     max_processing_ms: int
     queue: str
+    request_hold: bool
     resume: WorkerResume
     resume_timeout_ms: int
     slots: int
-    def __init__(self, queue: _Optional[str] = ..., slots: _Optional[int] = ..., max_processing_ms: _Optional[int] = ..., resume_timeout_ms: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., resume: _Optional[_Union[WorkerResume, _Mapping]] = ..., max_message_bytes: _Optional[int] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., slots: _Optional[int] = ..., max_processing_ms: _Optional[int] = ..., resume_timeout_ms: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., resume: _Optional[_Union[WorkerResume, _Mapping]] = ..., max_message_bytes: _Optional[int] = ..., request_hold: bool = ...) -> None: ...
 
 class WorkerStarted(_message.Message):
     __slots__ = ["hold_ms", "resume_token"]

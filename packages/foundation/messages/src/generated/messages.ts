@@ -7086,6 +7086,7 @@ export interface DeliveredJob {
   'name'?: (string);
   'lastAttempt'?: (boolean);
   'revision'?: (number);
+  'timeoutMs'?: (number);
 }
 
 export interface DeliveredJobOutput {
@@ -7099,6 +7100,7 @@ export interface DeliveredJobOutput {
   'name': (string);
   'lastAttempt': (boolean);
   'revision': (number);
+  'timeoutMs': (number);
 }
 
 export interface DeliveryIds {
@@ -8555,6 +8557,7 @@ export interface WorkerStart {
   'liveness'?: (Liveness | null);
   'resume'?: (WorkerResume | null);
   'maxMessageBytes'?: (number);
+  'requestHold'?: (boolean);
   '_slots'?: "slots";
 }
 
@@ -8566,6 +8569,7 @@ export interface WorkerStartOutput {
   'liveness': (LivenessOutput | null);
   'resume': (WorkerResumeOutput | null);
   'maxMessageBytes': (number);
+  'requestHold': (boolean);
   '_slots'?: "slots";
 }
 

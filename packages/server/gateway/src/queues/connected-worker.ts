@@ -18,6 +18,7 @@ import type { WorkerStartOutput, WorkerUpdateOutput } from '@tidemark/messages';
 import { chargeClient, WORKED_PARTITION_BYTES } from '../client-memory.ts';
 import { invalidRequest } from '../invalid-request.ts';
 import { parseMaxMessageBytes } from '../max-message-bytes.ts';
+import { JobHold } from './job-hold.ts';
 import { borrowQueueClient, type QueueClient } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import { WorkerIdentity } from './worker-identity.ts';
@@ -47,6 +48,8 @@ export class ConnectedWorker {
   readonly #stream: JobStream;
   readonly #identity: WorkerIdentity;
   readonly #firstSlots: number;
+  /** Undefined unless the worker has asked for a hold. */
+  readonly #holdRequest: { readonly heartbeatIntervalMs: number } | undefined;
   readonly #maxProcessingMs: number;
   readonly #resumeTimeoutMs: number | undefined;
   readonly #memory: StreamHeap;
@@ -56,6 +59,7 @@ export class ConnectedWorker {
   readonly #takenOver = deferred();
   #starting: Promise<void> | undefined;
   #processing: RemoteProcessing | undefined;
+  #hold: JobHold | undefined;
   #stopWatching: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
 
@@ -66,6 +70,8 @@ export class ConnectedWorker {
     this.#stream = stream;
     this.#identity = new WorkerIdentity(context.clusterId, start, random);
     this.#firstSlots = start.slots ?? 1;
+    if (start.requestHold)
+      this.#holdRequest = { heartbeatIntervalMs: start.liveness?.heartbeatIntervalMs ?? 0 };
     this.#maxProcessingMs =
       fieldInRange('start.max_processing_ms', start.maxProcessingMs, 1, 2 ** 31 - 1) ?? HOUR_MS;
     this.#resumeTimeoutMs = fieldInRange('start.resume_timeout_ms', start.resumeTimeoutMs, 1, HOUR_MS);
@@ -148,7 +154,7 @@ export class ConnectedWorker {
   }
 
   drain(): Promise<void> {
-    return this.#stop({ lockMs: this.#resumeTimeoutMs, mayHaveCrashed: false }, STORE_WAIT_MS.shutdown);
+    return this.#stop({ lockMs: this.#lockMs, mayHaveCrashed: false }, STORE_WAIT_MS.shutdown);
   }
 
   /**
@@ -160,6 +166,11 @@ export class ConnectedWorker {
       this.#client.release();
       this.#memory.close();
     });
+  }
+
+  /** How long the jobs stay locked after the stream has ended. The default is the queue's lock duration. */
+  get #lockMs(): number | undefined {
+    return this.#hold?.lockMs ?? this.#resumeTimeoutMs;
   }
 
   get #isEnding(): boolean {
@@ -176,6 +187,7 @@ export class ConnectedWorker {
         requireQueue(context, caller, queue.name, queueId);
         const partitionCount = context.metadata.image.topicByName(queue.name)?.partitions.length ?? 0;
         this.#memory.resize('partitions', partitionCount * WORKED_PARTITION_BYTES);
+        if (this.#hold?.isOutdated === true) this.#askToResume();
       } catch (thrown) {
         this.#fail(thrown);
       }
@@ -185,7 +197,16 @@ export class ConnectedWorker {
     this.#stopWatching = context.imageFollowers.add(check);
     caller.connection?.addGroup(queue.name);
     this.#memory.accept();
-    void this.#outbox.send(() => ({ started: { resumeToken: identity.token(queueId!) } }));
+    const holdOptions = {
+      queue: queue.name,
+      resumeTimeoutMs: this.#resumeTimeoutMs,
+      outbox: this.#outbox,
+      slots,
+    };
+    this.#hold = this.#holdRequest && new JobHold(context, { ...holdOptions, ...this.#holdRequest });
+    this.#hold?.start();
+    const started = { resumeToken: identity.token(queueId!), holdMs: this.#hold?.holdMs ?? 0 };
+    void this.#outbox.send(() => ({ started }));
     const { memberId, resumption } = identity;
     const jobs = (resumption?.deliveries ?? []).flatMap(({ id, job }) => {
       const resolved = job && resolveJob(context, caller, job);
@@ -202,6 +223,7 @@ export class ConnectedWorker {
         worker: slots,
         reword: inCallerTerms,
         memberId,
+        holdsJobs: this.#hold !== undefined,
         resume: resumption && {
           formerMemberId: resumption.formerMemberId,
           jobs,
@@ -218,6 +240,11 @@ export class ConnectedWorker {
         maxProcessingTime: this.#maxProcessingMs,
       },
     );
+  }
+
+  #askToResume(): void {
+    const text = 'the lock duration of the queue was lowered; resume to get the new hold_ms';
+    void this.drain().then(() => this.#stream.fail(new TidemarkError('NETWORK_EXCEPTION', text)));
   }
 
   async #leave(): Promise<void> {
@@ -242,7 +269,7 @@ export class ConnectedWorker {
   }
 
   #breakOff(): Promise<void> {
-    return this.#stop({ lockMs: this.#resumeTimeoutMs, mayHaveCrashed: true }, STORE_WAIT_MS.broken);
+    return this.#stop({ lockMs: this.#lockMs, mayHaveCrashed: true }, STORE_WAIT_MS.broken);
   }
 
   #stop(options: SuspendOptions, storeWaitMs: number): Promise<void> {
@@ -257,6 +284,7 @@ export class ConnectedWorker {
       storeWaitMs,
     );
     this.#stopWatching?.();
+    this.#hold?.close();
     // Suspending makes the client library abort its running jobs, which would send `lost` messages. Close the
     // outbox first, because the worker can still resume these jobs on another stream.
     const sent = this.#outbox.close();

@@ -8,6 +8,7 @@ import type {
   JobInfo as JobInfoMessage,
   QueueJobStateOutput,
 } from '@tidemark/messages';
+import { jobOptionsOf } from '@tidemark/record';
 import { maxEncodedBytes } from '../max-message-bytes.ts';
 import type { JobData } from './queue-client.ts';
 
@@ -108,6 +109,7 @@ export function deliveredJobMessage(deliveryId: Uint8Array, job: QueueJob<JobDat
     revision: job.revision,
     attempt,
     lastAttempt: job.isLastAttempt,
+    timeoutMs: jobOptionsOf(record.headers)?.timeoutMs ?? 0,
     headers: headerMessages(record.headers),
     topic,
   };

@@ -1,6 +1,7 @@
 // Sends the responses of a worker's stream, one at a time and in order.
 
 import type { MessageStream } from '@tidemark/api';
+import { deferred, type Deferred } from '@tidemark/async';
 import type { TidemarkError } from '@tidemark/core';
 import {
   errorDetailFromThrown,
@@ -27,6 +28,8 @@ export class WorkerOutbox {
   /** The last response with confirmations, while it waits to be sent. */
   #confirmed: { readonly results: ConfirmedResult[]; bytes: number } | undefined;
   #isClosed = false;
+  /** Set while the responses wait for `delayUntil`, and for good if the outbox is closed meanwhile. */
+  #delay: Deferred | undefined;
 
   constructor(stream: JobStream, maxMessageBytes: number) {
     this.maxMessageBytes = maxMessageBytes;
@@ -40,10 +43,20 @@ export class WorkerOutbox {
   send(next: () => ProcessJobsResponse | undefined): Promise<void> {
     if (this.#isClosed) return this.#last;
     this.#last = this.#last.then(() => {
-      const response = this.#stream.isClosed ? undefined : next();
+      const response = this.#stream.isClosed || this.#delay !== undefined ? undefined : next();
       return response && this.#stream.sent(response);
     });
     return this.#last;
+  }
+
+  /** Holds back all responses until `ready` resolves. They are dropped if the outbox is closed before. */
+  delayUntil(ready: Promise<void>): void {
+    const delay = (this.#delay = deferred());
+    this.#last = this.#last.then(() => delay.promise);
+    void ready.then(() => {
+      if (!this.#isClosed) this.#delay = undefined;
+      delay.resolve();
+    });
   }
 
   /**
@@ -77,6 +90,7 @@ export class WorkerOutbox {
    */
   close(): Promise<void> {
     this.#isClosed = true;
+    this.#delay?.resolve();
     return this.#last;
   }
 }

@@ -85,6 +85,7 @@ interface Delivery {
 
 const ALREADY_ENDED = { alreadyEnded: true };
 const NOT_RESUMED = 'the attempt had ended before the worker resumed';
+const NOT_TAKEN_OVER = 'the leader of its partition has not confirmed its lock since the worker resumed';
 
 const toKey = (id: Uint8Array): string => Buffer.from(id).toString('latin1');
 
@@ -113,6 +114,8 @@ export class WorkerSlots implements RemoteWorker {
   #usedCount = 0;
   #isStopped = false;
   #stored: Deferred | undefined;
+  /** Set during `pauseUntilResumed`, with the running jobs whose locks this stream does not have yet. */
+  #resuming: { readonly deliveries: Set<Delivery>; readonly done: Deferred } | undefined;
 
   constructor(options: WorkerSlotsOptions) {
     this.#options = options;
@@ -129,7 +132,7 @@ export class WorkerSlots implements RemoteWorker {
       this.#size - this.#usedCount - this.#blocked.size,
       MAX_WORKER_DELIVERIES - this.#deliveries.size,
     );
-    return this.#isStopped ? 0 : Math.max(0, free);
+    return this.#isStopped || this.#resuming !== undefined ? 0 : Math.max(0, free);
   }
 
   get isBehind(): boolean {
@@ -197,8 +200,25 @@ export class WorkerSlots implements RemoteWorker {
     else this.#handled.set(job, delivery);
   }
 
+  /**
+   * Takes no jobs until each job from `expect` is locked for this stream, is lost, or has a result. The promise
+   * resolves then.
+   */
+  pauseUntilResumed(): Promise<void> {
+    const running = [...this.#deliveries.values()].filter(({ state }) => state === 'running');
+    this.#resuming = { deliveries: new Set(running), done: deferred() };
+    return this.#resuming.done.promise;
+  }
+
+  /** Ends `pauseUntilResumed`, and tells the worker that the jobs for which it still waits are lost. */
+  giveUpResuming(): void {
+    for (const delivery of this.#resuming?.deliveries ?? []) this.#lose(delivery, NOT_TAKEN_OVER);
+  }
+
   onResumed(job: ResumableJob, attempt: RemoteAttempt): Promise<unknown> {
-    return this.#handle(this.#take(job)!, attempt);
+    const delivery = this.#take(job)!;
+    this.#stopWaitingFor(delivery);
+    return this.#handle(delivery, attempt);
   }
 
   onNotResumed(job: ResumableJob): void {
@@ -356,6 +376,7 @@ export class WorkerSlots implements RemoteWorker {
     delivery.state = state;
     delivery.outcome = outcome;
     this.#usedCount -= 1;
+    this.#stopWaitingFor(delivery);
     if (delivery.hasEnded) this.#ended(delivery, ALREADY_ENDED);
     else delivery.decided.resolve();
     this.#options.onChange();
@@ -365,6 +386,15 @@ export class WorkerSlots implements RemoteWorker {
     if (delivery.state === 'unsent') this.#decide(delivery, 'withdrawn', RELEASED);
     else if (delivery.state === 'running')
       void this.#options.outbox.send(() => ({ lost: { deliveryId: delivery.id, reason } }));
+    this.#stopWaitingFor(delivery);
+  }
+
+  #stopWaitingFor(delivery: Delivery): void {
+    const resuming = this.#resuming;
+    if (resuming?.deliveries.delete(delivery) !== true || resuming.deliveries.size > 0) return;
+    this.#resuming = undefined;
+    resuming.done.resolve();
+    this.#options.onChange();
   }
 
   #notResumed(delivery: Delivery): void {
