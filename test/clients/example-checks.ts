@@ -41,16 +41,17 @@ const printed = ({ lines }: Program): string[] => lines.map((line) => line.trim(
 export const checks: Checks = {
   async 'sends a record once although the response is lost'({ cli, proxy, start, values }) {
     await cli('topic create sent -p 1');
-    proxy.cutsAtResponse = 'ProduceRecords';
+    let cuts = 0;
+    proxy.cutAtResponse(/^ProduceRecords$/, () => cuts++);
     const sender = start('send sent ann order');
     expect(await sender.end(), sender.stderr).to.equal(0);
-    expect(proxy.cutsAtResponse).to.equal(undefined);
+    expect(cuts).to.equal(1);
     expect(await values('sent')).to.deep.equal(['order']);
   },
 
   async 'leaves a connection that does not answer'({ cli, proxy, start, values }) {
     await cli('topic create rerouted -p 1');
-    proxy.hangsAtCall = 'ProduceRecords';
+    proxy.hangsAtCall = /^ProduceRecords$/;
     const sender = start('send rerouted ann order');
     expect(await sender.end(), sender.stderr).to.equal(0);
     expect(proxy.hangsAtCall).to.equal(undefined);

@@ -4,7 +4,9 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import {
   connect,
+  constants,
   createSecureServer,
+  type ClientHttp2Session,
   type Http2SecureServer,
   type Http2Session,
   type IncomingHttpHeaders,
@@ -15,35 +17,41 @@ import type { Identity } from '../integration/certificates.ts';
 
 type Direction = 'requests' | 'responses';
 
+const methodOf = (headers: IncomingHttpHeaders): string => headers[':path']!.split('/').at(-1)!;
+
 export class FaultyProxy {
   /** The HTTP statuses with which the next calls are refused. */
   readonly errorStatuses: number[] = [];
-  /** When the broker next answers this method, the connections are cut instead. */
-  cutsAtResponse: string | undefined;
-  /** The connection that next calls this method answers no call from then on, like one to a dead host. */
-  hangsAtCall: string | undefined;
+  /** `down` refuses new calls with the status 503, and `dead` never answers them. */
+  state: 'up' | 'down' | 'dead' = 'up';
+  /** The connection that next calls such a method answers no call from then on, like one to a dead host. */
+  hangsAtCall: RegExp | undefined;
   /** The methods of all calls so far. */
   readonly calls: string[] = [];
   readonly #hanging = new WeakSet<Http2Session>();
   readonly #server: Http2SecureServer;
   readonly #sockets = new Set<Socket>();
   readonly #losses = new Set<Set<Direction>>();
+  #trap: { readonly methods: RegExp; readonly onCut: () => void } | undefined;
 
   constructor(target: string, { certificate, key }: Identity, caFile: string) {
     this.#server = createSecureServer({ cert: readFileSync(certificate), key: readFileSync(key) });
-    this.#server.on('secureConnection', (socket: Socket) => this.#sockets.add(socket));
-    this.#server.on('stream', (client, headers) => {
-      client.on('error', () => client.destroy());
-      this.calls.push(headers[':path']!.split('/').at(-1)!);
-      if (this.calls.at(-1) === this.hangsAtCall) {
-        this.hangsAtCall = undefined;
-        this.#hanging.add(client.session!);
-      }
-      if (this.#hanging.has(client.session!)) return;
-      const status = this.errorStatuses.shift();
-      if (status === undefined) this.#forward(client, headers, target, readFileSync(caFile));
-      else client.resume().respond({ ':status': status }, { endStream: true });
+    this.#server.on('secureConnection', (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.on('close', () => this.#sockets.delete(socket));
     });
+    // Each connection has its own one to the broker, because a login can belong to a connection.
+    this.#server.on('session', (session) => {
+      const broker = connect(`https://${target}`, { ca: readFileSync(caFile) });
+      broker.on('error', () => session.destroy()).on('close', () => session.destroy());
+      session.on('close', () => broker.destroy());
+      session.on('stream', (client, headers) => this.#accept(client, headers, broker));
+    });
+  }
+
+  /** The number of open connections from clients. */
+  get connections(): number {
+    return this.#sockets.size;
   }
 
   async listen(): Promise<string> {
@@ -56,6 +64,11 @@ export class FaultyProxy {
     for (const losses of this.#losses) losses.add(direction);
   }
 
+  /** Cuts all connections in place of the next response to such a method, and then calls `onCut`. */
+  cutAtResponse(methods: RegExp, onCut: () => void): void {
+    this.#trap = { methods, onCut };
+  }
+
   cut(): void {
     for (const socket of this.#sockets) socket.destroy();
     this.#sockets.clear();
@@ -66,29 +79,46 @@ export class FaultyProxy {
     this.#server.close();
   }
 
-  #forward(client: ServerHttp2Stream, headers: IncomingHttpHeaders, target: string, ca: Buffer): void {
+  #accept(client: ServerHttp2Stream, headers: IncomingHttpHeaders, session: ClientHttp2Session): void {
+    client.on('error', () => client.destroy());
+    this.calls.push(methodOf(headers));
+    if (this.hangsAtCall?.test(methodOf(headers))) {
+      this.hangsAtCall = undefined;
+      this.#hanging.add(client.session!);
+    }
+    if (this.state === 'dead' || this.#hanging.has(client.session!)) return;
+    const isDown = this.state === 'down' || session.closed || session.destroyed;
+    const status = isDown ? 503 : this.errorStatuses.shift();
+    if (status === undefined) this.#forward(client, headers, session);
+    else client.resume().respond({ ':status': status }, { endStream: true });
+  }
+
+  #forward(client: ServerHttp2Stream, headers: IncomingHttpHeaders, session: ClientHttp2Session): void {
     const losses = new Set<Direction>();
     const passes = (direction: Direction): boolean =>
       !losses.has(direction) && !client.closed && !client.destroyed;
-    const session = connect(`https://${target}`, { ca }).on('error', (error: Error) => client.destroy(error));
     const broker = session.request(headers).on('error', (error: Error) => client.destroy(error));
     this.#losses.add(losses);
     client.on('close', () => {
       this.#losses.delete(losses);
-      session.destroy();
+      broker.close(constants.NGHTTP2_CANCEL);
     });
     client.on('data', (bytes) => passes('requests') && broker.writable && broker.write(bytes));
     client.on('end', () => passes('requests') && broker.end());
     broker.on('response', (response) => {
-      if (headers[':path']!.endsWith(`/${this.cutsAtResponse}`)) {
-        this.cutsAtResponse = undefined;
-        losses.add('responses');
-        this.cut();
-      }
       const endStream = 'grpc-status' in response;
       if (passes('responses')) client.respond(response, { endStream, waitForTrailers: !endStream });
     });
-    broker.on('data', (bytes) => passes('responses') && client.write(bytes));
+    broker.on('data', (bytes) => {
+      const trap = this.#trap;
+      if (trap?.methods.test(methodOf(headers))) {
+        this.#trap = undefined;
+        losses.add('responses');
+        this.cut();
+        trap.onCut();
+      }
+      if (passes('responses')) client.write(bytes);
+    });
     broker.on('trailers', (trailers: Record<string, string>) =>
       client.on('wantTrailers', () => client.sendTrailers(trailers)),
     );

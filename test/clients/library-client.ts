@@ -1,66 +1,61 @@
-// Controls the Python or the Go library in another process, so that one test can check both. The programs in
-// drivers/ read commands and print responses as lines of JSON. Their handlers pass each record or job to the
-// test, and wait for its reply.
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+// Controls a library in another process, so that one test can check all of them. The programs in drivers/
+// run its commands. Their handlers pass each record or job to the test, and wait for its reply.
+import { Postpone, RetryAfter, UnrecoverableError } from '@tidemark/client';
+import {
+  decode,
+  encode,
+  type Failure,
+  type Flow,
+  type GroupOptions,
+  type Item,
+  type JobInfo,
+  type Message,
+  type NewItem,
+  type NewJob,
+  type Output,
+  type Receipt,
+  type Span,
+  type Status,
+  type WorkerOptions,
+} from './driver-protocol.ts';
 import type { Program } from './program.ts';
-import { buildProgram } from './toolchains.ts';
 
-/** `python` is the blocking interface. */
-export const LIBRARIES = ['python', 'asyncio', 'go'] as const;
-export type Library = (typeof LIBRARIES)[number];
-
-export interface Settings {
-  /** Addresses, separated by commas. */
-  readonly brokers: string;
-  readonly caFile?: string;
-  readonly user?: string | undefined;
-  readonly password?: string | undefined;
-  readonly token?: string;
-  readonly sendTimeoutMs?: number;
+/** One call of a handler. */
+export interface Call {
+  /** The library has told the handler to stop. */
+  isTold: boolean;
+  /** What the handler writes in its transaction before it returns. */
+  readonly outputs: Output[];
 }
 
-export interface NewItem {
-  readonly data: unknown;
-  readonly key?: string;
+/** It can throw Node's `RetryAfter`, `Postpone` and `UnrecoverableError`, which each driver translates. */
+export type Handler<Result = unknown> = (item: Item, call: Call) => Result | Promise<Result>;
+
+interface SendOptions extends Omit<NewItem, 'data'> {
+  readonly acks?: 'all' | 'leader';
+  /** Here and in `read`, the topic's data is bytes. */
+  readonly raw?: boolean;
+  /** The caller cancels the call after this time. Node's driver ignores it. */
+  readonly cancelAfterMs?: number;
 }
 
-/** A delivered record or job. */
-export interface Item extends Required<NewItem> {
-  readonly attempt: number;
-  readonly partition: number;
-}
-
-export interface Failure {
-  /** The class of the error without `Err` or `Error`, such as `PermissionDenied`. */
-  readonly kind: string;
-  readonly name: string;
-  readonly message: string;
-}
-
-type Handler<Result = unknown> = (item: Item) => Result | Promise<Result>;
-
-interface HandlerOptions {
-  /** With asyncio, the handler blocks the event loop. */
-  readonly blocks?: boolean;
-  /** The delay before the second and last attempt of a record. */
-  readonly backoffMs?: number;
-  readonly deadLetterTopic?: string;
-  /** How many jobs run at a time. */
-  readonly concurrency?: number;
-}
-
-interface Response {
-  readonly id: number;
-  readonly item?: Item;
-  /** Set if a handler waits for the outcome of `item`. */
-  readonly call?: number;
-  readonly result?: unknown;
-  readonly error?: Failure;
+/** The calls that take a queue and at most a job's ID, a state or a schedule's name, with their results. */
+interface QueueCalls {
+  find: (JobInfo & { readonly result: unknown }) | null;
+  cancel: 'cancelled' | 'finished' | 'not-found';
+  runNow: boolean;
+  list: JobInfo[];
+  counts: Record<'waiting' | 'delayed' | 'active' | 'retrying' | 'dead', number>;
+  resend: boolean;
+  discard: boolean;
+  resendAll: number;
+  discardAll: number;
+  removeCron: boolean;
+  crons: { readonly name: string; readonly expression: string; readonly timeZone: string }[];
 }
 
 interface Command {
-  readonly resolve: (result: unknown) => void;
+  readonly resolve: (result: never) => void;
   readonly reject: (error: Error) => void;
   readonly handler: Handler | undefined;
 }
@@ -69,12 +64,16 @@ export class LibraryClient {
   readonly program: Program;
   /** The errors that have ended followers, consumers and workers. */
   readonly failures: Error[] = [];
+  /** What `Settings.middleware` has reported. */
+  readonly notes: string[] = [];
+  readonly spans: Span[] = [];
   readonly #commands = new Map<number, Command>();
+  readonly #calls = new Map<number, Call>();
   #lastId = 0;
 
   constructor(program: Program) {
     this.program = program;
-    program.onLine = (line) => void this.#receive(JSON.parse(line) as Response);
+    program.onLine = (line) => this.#receive(decode(line) as Message);
     program.process.on('close', () => {
       if (program.process.killed) return;
       for (const { reject } of this.#commands.values())
@@ -82,37 +81,51 @@ export class LibraryClient {
     });
   }
 
-  /** With `raw`, here and in `read`, the data is the stored value in Base64. */
-  send(topic: string, data: unknown, options: { key?: string; acks?: 'all' | 'leader'; raw?: true } = {}) {
+  send(topic: string, data: unknown, options: SendOptions = {}): Promise<Receipt> {
     return this.#run('send', topic, { data, ...options });
   }
 
   /** Uses one producer for each topic. Resolves with the errors of the records that were not stored. */
   produce(topic: string, records: readonly NewItem[]): Promise<Failure[]> {
-    return this.#run('produce', topic, { records }) as Promise<Failure[]>;
+    return this.#run('produce', topic, { records });
   }
 
-  async read(topic: string, options: { raw?: true } = {}): Promise<unknown[]> {
-    const values: unknown[] = [];
-    await this.#run('read', topic, options, ({ data }) => values.push(data));
-    return values;
+  transaction(outputs: readonly Output[]): Promise<unknown> {
+    return this.#run('transaction', '', { outputs });
+  }
+
+  async readItems(topic: string, options: { raw?: boolean } = {}): Promise<Item[]> {
+    const items: Item[] = [];
+    await this.#run('read', topic, options, (item) => items.push(item));
+    return items;
+  }
+
+  async read(topic: string, options: { raw?: boolean } = {}): Promise<unknown[]> {
+    return (await this.readItems(topic, options)).map(({ data }) => data);
   }
 
   follow(topic: string, onRecord: Handler): void {
     this.#start('read', topic, { follow: true }, onRecord);
   }
 
-  process(topic: string, group: string, handler: Handler, options: HandlerOptions = {}): void {
-    this.#start('process', topic, { group, ...options }, handler);
+  process(topic: string, group: string, handler: Handler, options: GroupOptions = {}): void {
+    this.#start('process', topic, groupFields(group, options), handler);
+  }
+
+  /** One consumer processes both topics. The data of the second one is bytes. */
+  processBoth(topic: string, rawTopic: string, group: string, handler: Handler): void {
+    this.#start('processBoth', topic, { target: rawTopic, ...groupFields(group, {}) }, handler);
   }
 
   transform(
     topic: string,
     group: string,
-    handler: Handler<readonly (NewItem & { topic: string })[]>,
-    options: HandlerOptions = {},
+    handler: Handler<readonly Output[]>,
+    options: GroupOptions = {},
   ): void {
-    this.#start('transform', topic, { group, ...options }, handler);
+    this.#start('transform', topic, groupFields(group, options), async (item, call) => {
+      call.outputs.push(...(await handler(item, call)));
+    });
   }
 
   /** Transforms text to upper case. It is for high rates, because its handler does not ask the test. */
@@ -121,16 +134,49 @@ export class LibraryClient {
   }
 
   /** Resolves with the ID of the job, which the broker derives if `job` is empty. */
-  async add(queue: string, job: string, data: unknown): Promise<string> {
-    return (await this.#run('add', queue, { job, data })) as string;
+  add(
+    queue: string,
+    job: string,
+    data: unknown,
+    options: Omit<NewJob, 'job' | 'data'> = {},
+  ): Promise<string> {
+    return this.#run('add', queue, { job, data, ...options });
+  }
+
+  /** Adds the jobs in one call of the library. */
+  addMany(queue: string, jobs: readonly NewJob[]): Promise<{ id: string; isDuplicate: boolean }[]> {
+    return this.#run('addMany', queue, { records: jobs });
+  }
+
+  /** Makes one call of the library for each job, all at once. Resolves with the ID or error of each. */
+  addConcurrently(queue: string, jobs: readonly NewJob[]): Promise<(string | Failure)[]> {
+    return this.#run('addConcurrently', queue, { records: jobs });
+  }
+
+  /** Resolves with the ID of the root. */
+  addFlow(flow: Flow): Promise<string> {
+    return this.#run('addFlow', '', flow);
+  }
+
+  /** Resolves with the time of the next job, in milliseconds since the Unix epoch. */
+  cron(queue: string, name: string, expression: string, data: unknown, timeZone = 'UTC'): Promise<number> {
+    return this.#run('cron', queue, { argument: name, expression, data, timeZone });
+  }
+
+  call<Name extends keyof QueueCalls>(name: Name, queue: string, argument = ''): Promise<QueueCalls[Name]> {
+    return this.#run(name, queue, { argument });
   }
 
   wait(queue: string, job: string): Promise<unknown> {
     return this.#run('wait', queue, { job });
   }
 
-  work(queue: string, handler: Handler, options: HandlerOptions = {}): void {
-    this.#start('work', queue, { concurrency: 1, ...options }, handler);
+  work(queue: string, handler: Handler, options: WorkerOptions = {}): void {
+    this.#start('work', queue, { concurrency: 1, maxProcessingMs: HOUR_MS, ...options }, handler);
+  }
+
+  status(): Promise<Status> {
+    return this.#run('status', '', {});
   }
 
   /** Throws if the program, or anything that it runs in the background, has failed. */
@@ -146,9 +192,14 @@ export class LibraryClient {
     });
   }
 
+  /** Closes the library's client, and leaves the program running. */
+  disconnect(): Promise<unknown> {
+    return this.#run('close', '', {});
+  }
+
   /** Closes the library's client. Rejects unless the program then exits cleanly. */
   async close(): Promise<void> {
-    await this.#run('close', '', {});
+    await this.disconnect();
     if ((await this.program.end()) !== 0) throw new Error(`the driver has failed:\n${this.program.stderr}`);
   }
 
@@ -161,42 +212,49 @@ export class LibraryClient {
     this.#run(operation, name, fields, handler).catch((error: unknown) => this.failures.push(error as Error));
   }
 
-  #run(operation: string, name: string, fields: object, handler?: Handler): Promise<unknown> {
+  #run<Result>(operation: string, name: string, fields: object, handler?: Handler): Promise<Result> {
     this.program.requireRunning();
     return new Promise((resolve, reject) => {
       this.#commands.set(++this.#lastId, { resolve, reject, handler });
-      this.program.write([JSON.stringify({ id: this.#lastId, operation, name, ...fields })]);
+      this.program.write([encode({ id: this.#lastId, operation, name, ...fields })]);
     });
   }
 
-  async #receive({ id, item, call, result, error }: Response): Promise<void> {
-    const { resolve, reject, handler } = this.#commands.get(id)!;
-    if (error !== undefined) reject(Object.assign(new Error(error.message), error));
-    else if (item === undefined) resolve(result);
-    else if (call === undefined) handler!(item);
+  #receive(message: Message): void {
+    if ('note' in message) this.notes.push(message.note);
+    else if ('span' in message) this.spans.push(message.span);
+    else if ('told' in message) this.#calls.get(message.told)!.isTold = true;
     else {
-      const reply = await Promise.resolve(item)
-        .then(handler)
-        .then(
-          (data) => ({ data }),
-          (cause: unknown) => ({ failure: String(cause) }),
-        );
-      this.program.write([JSON.stringify({ call, ...reply })]);
+      const { resolve, reject, handler } = this.#commands.get(message.id)!;
+      if ('error' in message) reject(Object.assign(new Error(message.error.message), message.error));
+      else if ('item' in message) void this.#handle(handler!, message.item, message.call);
+      else resolve(message.result as never);
     }
+  }
+
+  async #handle(handler: Handler, item: Item, number: number | undefined): Promise<void> {
+    const call: Call = { isTold: false, outputs: [] };
+    if (number === undefined) return void handler(item, call);
+    this.#calls.set(number, call);
+    const outcome = await (async () => ({ data: await handler(item, call) }))().catch(failedOutcome);
+    this.program.write([encode({ call: number, outputs: call.outputs, ...outcome })]);
   }
 }
 
-export type ConnectLibrary = (library: Library, settings: Settings) => LibraryClient;
+const HOUR_MS = 3_600_000;
 
-/** Builds the drivers in `folder`. The caller must close or kill each client. */
-export async function buildDrivers(folder: string): Promise<ConnectLibrary> {
-  const source = (name: string) => readFileSync(new URL(`drivers/${name}`, import.meta.url), 'utf8');
-  const python = await buildProgram('python', source('driver.py'), join(folder, 'python'));
-  const go = await buildProgram('go', source('driver.go'), join(folder, 'go'));
-  return (library, settings) => {
-    const json = JSON.stringify({ sendTimeoutMs: 120_000, ...settings });
-    return new LibraryClient(
-      library === 'go' ? go(json) : python(library === 'python' ? 'blocking' : 'asyncio', json),
-    );
-  };
+const groupFields = (group: string, options: GroupOptions): object => ({
+  group,
+  attempts: 2,
+  backoffMs: 1,
+  deadLetterTopic: `${group}-dead`,
+  maxProcessingMs: 300_000,
+  ...options,
+});
+
+function failedOutcome(cause: unknown): object {
+  const failure = String(cause);
+  if (cause instanceof RetryAfter || cause instanceof Postpone)
+    return { failure, kind: cause.name, delayMs: cause.delayMs };
+  return { failure, kind: cause instanceof UnrecoverableError ? 'Unrecoverable' : 'Error' };
 }

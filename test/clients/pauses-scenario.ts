@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { defineScenario, print, Skipped } from '@tidemark/harness';
 import { eventually } from '../eventually.ts';
 import { Cluster, figures, type ClusterNode } from '../integration/cluster.ts';
-import { buildDrivers, LIBRARIES, type Library, type LibraryClient } from './library-client.ts';
+import { buildDrivers, THIN_LIBRARIES, type Library } from './libraries.ts';
+import type { LibraryClient } from './library-client.ts';
 import { hasClientTools } from './toolchains.ts';
 
 const MAX_SEND_MS = 5000;
@@ -23,7 +24,7 @@ export const scenario = defineScenario({
     const connect = await buildDrivers(folder);
     const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }] });
     defer(() => cluster.dispose());
-    await cluster.admin().topics.createMany(LIBRARIES.map((name) => ({ name, partitions: PARTITIONS })));
+    await cluster.admin().topics.createMany(THIN_LIBRARIES.map((name) => ({ name, partitions: PARTITIONS })));
     async function open(library: Library): Promise<LibraryClient> {
       const client = connect(library, { brokers: cluster.addresses().join() });
       defer(() => client.kill());
@@ -32,9 +33,9 @@ export const scenario = defineScenario({
     }
 
     const rebalancesMs: number[] = [];
-    for (const library of LIBRARIES)
+    for (const library of THIN_LIBRARIES)
       rebalancesMs.push(...(await rebalance(library, await open(library), await open(library))));
-    const clients = await Promise.all(LIBRARIES.map(open));
+    const clients = await Promise.all(THIN_LIBRARIES.map(open));
     const sendsMs: number[] = [];
     for (const node of cluster.nodes) {
       sendsMs.push(...(await sendWhileFrozen(node, clients, signal)));
@@ -100,7 +101,7 @@ async function sendWhileFrozen(
     print(figures(`node ${id} is frozen, ${what}`, durationsMs));
     return durationsMs;
   }
-  const loads = LIBRARIES.flatMap((library, at) => [
+  const loads = THIN_LIBRARIES.flatMap((library, at) => [
     measure(`${library} send`, (key) => clients[at]!.send(library, 0, { key })),
     measure(`${library} producer`, async (key) => {
       const [failure] = await clients[at]!.produce(library, [{ key, data: 0 }]);

@@ -7,7 +7,7 @@ import { freePorts } from '@tidemark/launcher';
 import { expect } from 'chai';
 import { Issuer } from '../../packages/server/broker/test/issuer.ts';
 import { Authority } from '../integration/certificates.ts';
-import { startServer } from '../integration/start-server.ts';
+import { startServer, type ServerOptions } from '../integration/start-server.ts';
 import { FaultyProxy } from './faulty-proxy.ts';
 
 export const PASSWORD = 'a:password with ü';
@@ -21,16 +21,17 @@ export const QUICK_COORDINATORS = {
   'share.coordinator.state.topic.num.partitions': '1',
 };
 
-export async function startProxiedBroker(folder: string, settings: Readonly<Record<string, string>> = {}) {
+export async function startProxiedBroker(folder: string, { settings, ...options }: ServerOptions = {}) {
   const authority = new Authority(folder, 'ca');
   const identity = authority.issue({ commonName: 'broker', names: ['localhost', '127.0.0.1'] });
   const issuer = await Issuer.create();
   writeFileSync(join(folder, 'keys.json'), issuer.keySet);
-  const [port] = await freePorts(1);
+  const [openPort, port] = (await freePorts(2)) as [number, number];
   const server = await startServer({
+    ...options,
     settings: {
       ...QUICK_COORDINATORS,
-      listeners: `CLIENT://127.0.0.1:0,CLIENT_SECURE://127.0.0.1:${port}`,
+      listeners: `CLIENT://127.0.0.1:${openPort},CLIENT_SECURE://127.0.0.1:${port}`,
       'listener.security.protocol.map': 'CLIENT_SECURE:SASL_SSL',
       'ssl.keystore.location': identity.certificate,
       'ssl.keystore.key.location': identity.key,
@@ -58,12 +59,18 @@ export async function startProxiedBroker(folder: string, settings: Readonly<Reco
     },
     /** The address of the listener without security. */
     openAddress: server.address,
+    /** The port that the secured listener has and advertises. */
+    port,
     caFile: authority.file,
     cli,
     values: (topic: string) =>
       cli(`consume ${topic} --from start -e -f %v\\n -X isolation.level=read_committed`),
     tokenOf: (user: string) =>
       issuer.sign({ ...CLAIMS, sub: user, exp: Math.floor(Date.now() / 1000) + 3600 }),
+    async crashAndRestart(): Promise<void> {
+      await server.kill();
+      await server.start();
+    },
     async stop(): Promise<void> {
       for (const proxy of proxies) proxy.close();
       await server.dispose();

@@ -8,7 +8,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Program } from './program.ts';
 
-export const CLIENTS = fileURLToPath(new URL('../../clients', import.meta.url));
+/** The variable names a copy into which a test has planted a mistake. */
+export const CLIENTS =
+  process.env['TIDEMARK_CLIENTS_COPY'] ?? fileURLToPath(new URL('../../clients', import.meta.url));
 const VENV = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'tidemark/client-tools');
 export const PYTHON = join(VENV, 'bin/python');
 /** Python imports the library from its sources, so a test never runs an outdated copy. */
@@ -26,20 +28,24 @@ export async function hasClientTools(): Promise<boolean> {
   return listing.status === 'fulfilled' && existsSync(join(VENV, 'complete'));
 }
 
-/** Builds a program of one file in the new folder `folder`, and returns the function that starts it. */
+/**
+ * Builds a program in the new folder `folder`, and returns the function that starts it. `source` is the text
+ * of its only file, or the texts of several files by name. Python runs `app.py`.
+ */
 export async function buildProgram(
   language: LibraryLanguage,
-  source: string,
+  source: string | Readonly<Record<string, string>>,
   folder: string,
 ): Promise<(...args: readonly string[]) => Program> {
   mkdirSync(folder);
-  if (language === 'python') {
-    writeFileSync(join(folder, 'app.py'), source);
+  const files = typeof source === 'string' ? { [language === 'go' ? 'main.go' : 'app.py']: source } : source;
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  if (language === 'python')
     return (...args) => new Program([PYTHON, 'app.py', ...args], folder, PYTHON_VARIABLES);
-  }
-  writeFileSync(join(folder, 'main.go'), source);
   // The library's own requirements stand in for `go mod tidy`, which needs the network.
-  for (const file of ['go.mod', 'go.sum']) cpSync(join(CLIENTS, 'go', file), join(folder, file));
+  const traces = Object.values(files).some((text) => text.includes('"tidemark/otel"'));
+  for (const file of ['go.mod', 'go.sum'])
+    cpSync(join(CLIENTS, traces ? 'go/otel' : 'go', file), join(folder, file));
   await go(
     folder,
     'mod',
@@ -47,6 +53,7 @@ export async function buildProgram(
     '-module=app',
     '-require=tidemark@v0.0.0',
     `-replace=tidemark=${CLIENTS}/go`,
+    ...(traces ? ['-require=tidemark/otel@v0.0.0', `-replace=tidemark/otel=${CLIENTS}/go/otel`] : []),
   );
   await go(folder, 'build', '-ldflags=-s');
   return (...args) => new Program(['./app', ...args], folder);

@@ -20,6 +20,7 @@ export default {
         '{test,tools}/**/*.test.ts',
         'examples/*/{demo,main,replier}.{js,ts}',
         'examples/{node,tutorials/*}/*.{js,mjs}',
+        'test/clients/drivers/node/main.ts',
         'test/compatibility/write-fixtures.ts',
         'test/deploy/{compose/kafka-client,kubernetes/client-process}.js',
         'test/follower-reads/consumers/*.ts',

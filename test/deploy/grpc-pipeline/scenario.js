@@ -5,7 +5,7 @@ import { chmodSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'n
 import { performance } from 'node:perf_hooks';
 import { defineScenario, option, requirePrograms, Skipped } from '@tidemark/harness';
 import { freePorts } from '@tidemark/launcher';
-import { buildDrivers, LIBRARIES } from '../../clients/library-client.ts';
+import { buildDrivers, THIN_LIBRARIES } from '../../clients/libraries.ts';
 import { Program } from '../../clients/program.ts';
 import { hasClientTools } from '../../clients/toolchains.ts';
 import { Authority } from '../../integration/certificates.ts';
@@ -35,9 +35,9 @@ export const scenario = defineScenario({
     'Exactly once in Python and Go while brokers are killed (needs Docker, HAProxy and `make client-tools`)',
   options: {
     records: option.positive('the number of records').default(100_000),
-    producer: option.choice(LIBRARIES, 'the library of the producer').default('go'),
-    step: option.choice(LIBRARIES, 'the library of the step').default('python'),
-    reader: option.choice(LIBRARIES, 'the library of the reader').default('go'),
+    producer: option.choice(THIN_LIBRARIES, 'the library of the producer').default('go'),
+    step: option.choice(THIN_LIBRARIES, 'the library of the step').default('python'),
+    reader: option.choice(THIN_LIBRARIES, 'the library of the reader').default('go'),
     local: option.flag('run the brokers as plain processes'),
     image: option.text('name', 'use this image instead of building one'),
   },

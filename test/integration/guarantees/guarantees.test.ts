@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import type { Admin } from '@tidemark/client/admin';
 import { adminService } from '@tidemark/grpc';
-import { LIBRARIES } from '../../clients/library-client.ts';
+import { THIN_LIBRARIES } from '../../clients/libraries.ts';
 import { eventually, until } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { useLibraries } from '../libraries/each-library.ts';
@@ -218,7 +218,7 @@ describe('the guarantees of the README', () => {
 
   for (const { name, size, hasLibraries } of SETUPS) {
     describe(name, () => {
-      const connect = hasLibraries ? useLibraries() : undefined;
+      const connect = hasLibraries ? useLibraries(THIN_LIBRARIES) : undefined;
       const ids = [1, 2, 3].slice(0, size);
       const closers: (() => unknown)[] = [];
       const defer: Defer = (close) => void closers.unshift(close);
@@ -250,7 +250,7 @@ describe('the guarantees of the README', () => {
         const addresses = ids.map((id) => cluster.node(id).address);
         if (connect !== undefined) {
           const brokers = addresses.join();
-          return LIBRARIES.map((library) => [
+          return THIN_LIBRARIES.map((library) => [
             library,
             libraryDriver((settings) => connect(library, { brokers, ...settings }), admin),
           ]);

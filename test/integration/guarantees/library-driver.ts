@@ -1,7 +1,8 @@
 // Our libraries for Python and Go.
 import { deferred } from '@tidemark/async';
 import type { Admin } from '@tidemark/client/admin';
-import type { LibraryClient, Settings } from '../../clients/library-client.ts';
+import type { Settings } from '../../clients/driver-protocol.ts';
+import type { LibraryClient } from '../../clients/library-client.ts';
 import { until } from '../../eventually.ts';
 import type { ReceivedJob } from '../queues/queue-users.ts';
 import type { Driver } from './driver.ts';
@@ -21,8 +22,8 @@ export function libraryDriver(
         if (failure !== undefined) throw new Error(failure.message);
       }),
     async tryWrite(topic, value, acks) {
-      if (acks === 'leader') return client.send(topic, value, { acks });
-      return connect({ sendTimeoutMs: TRY_MS })
+      if (acks === 'leader') return void (await client.send(topic, value, { acks }));
+      await connect({ sendTimeoutMs: TRY_MS })
         .send(topic, value)
         .catch((cause: unknown) => {
           // On a slow machine, the time can run out before a broker has answered.

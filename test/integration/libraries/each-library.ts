@@ -2,25 +2,28 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import {
-  buildDrivers,
-  LIBRARIES,
-  type ConnectLibrary,
-  type Library,
-  type LibraryClient,
-} from '../../clients/library-client.ts';
+import { buildDrivers, LIBRARIES, type ConnectLibrary, type Library } from '../../clients/libraries.ts';
+import type { LibraryClient } from '../../clients/library-client.ts';
 import { hasClientTools } from '../../clients/toolchains.ts';
 import { needs } from '../../requirements.ts';
 
+/** All libraries, or the ones in the variable LIBRARY, such as `LIBRARY=go,node`. */
+export const CHOSEN_LIBRARIES: readonly Library[] =
+  process.env['LIBRARY']?.split(',').map((name) => {
+    const library = LIBRARIES.find((each) => each === name);
+    if (library === undefined) throw new Error(`LIBRARY has "${name}"; use ${LIBRARIES.join(', ')}`);
+    return library;
+  }) ?? LIBRARIES;
+
 /** Call this first in `describe`. Clients are killed after each test, and a failed test prints their logs. */
-export function useLibraries(): ConnectLibrary {
+export function useLibraries(libraries = CHOSEN_LIBRARIES): ConnectLibrary {
   const clients: [Library, LibraryClient][] = [];
   let folder: string;
   let connect: ConnectLibrary;
   before(async function () {
     folder = mkdtempSync(join(tmpdir(), 'tidemark-drivers-'));
     needs(this, 'client-tools', await hasClientTools());
-    connect = await buildDrivers(folder);
+    connect = await buildDrivers(folder, libraries);
   });
   afterEach(async function () {
     for (const [library, client] of clients.splice(0)) {
@@ -38,15 +41,15 @@ export function useLibraries(): ConnectLibrary {
 }
 
 /** Rejects with the failures of all libraries. */
-export async function forEachLibrary(check: (library: Library) => Promise<void>): Promise<void> {
+export async function forEachLibrary(
+  check: (library: Library) => Promise<void>,
+  libraries = CHOSEN_LIBRARIES,
+): Promise<void> {
   const failures: string[] = [];
   await Promise.all(
-    LIBRARIES.map((library) =>
+    libraries.map((library) =>
       check(library).catch((error: unknown) => failures.push(`${library}: ${(error as Error).stack}`)),
     ),
   );
   if (failures.length > 0) throw new Error(failures.join('\n'));
 }
-
-export const numbers = (from: number, to: number): number[] =>
-  Array.from({ length: to - from }, (_, at) => from + at);

@@ -1,14 +1,14 @@
 // Kills each broker in turn under the producers, consumers, transformations and workers of the libraries.
 import { expect } from 'chai';
-import { LIBRARIES } from '../../clients/library-client.ts';
 import { QUICK_COORDINATORS } from '../../clients/proxied-broker.ts';
 import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
-import { forEachLibrary, numbers, useLibraries } from './each-library.ts';
+import { CHOSEN_LIBRARIES, forEachLibrary, useLibraries } from './each-library.ts';
+import { numbers } from './scenario.ts';
 
 const KEYS = 10;
 
-describe('the libraries for Python and Go on three brokers @extended', () => {
+describe('the libraries on three brokers @extended', () => {
   const connect = useLibraries();
   let cluster: Cluster | undefined;
   after(() => cluster?.dispose());
@@ -18,12 +18,14 @@ describe('the libraries for Python and Go on three brokers @extended', () => {
     cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings, hasHttp: true });
     const { nodes } = cluster;
     const brokers = cluster.addresses().join();
-    const rounds = { python: 0, asyncio: 0, go: 0 };
+    const rounds = { python: 0, asyncio: 0, go: 0, node: 0 };
     let hasKilledAll = false;
 
     async function untilAllProgress(): Promise<void> {
       const before = { ...rounds };
-      await eventually('progress', () => LIBRARIES.every((library) => rounds[library] > before[library] + 1));
+      await eventually('progress', () =>
+        CHOSEN_LIBRARIES.every((library) => rounds[library] > before[library] + 1),
+      );
     }
 
     async function killInTurn(): Promise<void> {

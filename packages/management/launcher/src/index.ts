@@ -9,7 +9,7 @@ export {
   type NodeSpec,
   type Roles,
 } from './local-cluster.ts';
-export { PeerProxies, type PeerLinkMode } from './peer-proxies.ts';
+export { PeerLink, PeerProxies, type PeerLinkMode } from './peer-proxies.ts';
 export {
   cleanEnvironment,
   cliOf,

@@ -18,7 +18,8 @@ type Direction = 'there' | 'back';
 
 const PORT_WAIT_MS = 5_000;
 
-class PeerLink {
+/** A TCP proxy in front of one port. */
+export class PeerLink {
   readonly #server: Server;
   /** Sockets with the direction of the data that is read from them. */
   readonly #sockets = new Map<Socket, Direction>();
