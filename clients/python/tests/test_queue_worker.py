@@ -144,8 +144,8 @@ def test_heartbeats_before_a_broker_has_accepted_the_worker_hold_no_job(broker, 
     assert call.take().update.results[0].HasField("released")
 
 
-def test_the_timeout_of_a_job_replaces_the_limit_of_its_worker(broker, client):
+def test_the_timeout_of_a_job_from_an_old_broker_replaces_the_limit_of_its_worker(broker, client):
     client.queue("q").process(Gate(), max_processing_time=0.001)
     call, _ = start(broker)
-    call.send(job={"delivery_id": b"a", "headers": [{"key": "tidemark.job.timeout", "value": b"1s"}]})
+    call.send(job={"delivery_id": b"a", "headers": [{"key": "tidemark.job.timeout", "value": b"1000"}]})
     assert "time limit of 1 s" in call.take().update.results[0].failed.error

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 import time
 import traceback
 from concurrent.futures import Future
@@ -45,7 +44,6 @@ REPORT_SECONDS = 0.1
 # A broker of version 0.1.0 does not say how long it holds jobs. This is half of its default lock duration.
 DEFAULT_HOLD_SECONDS = 15.0
 WATCH_SECONDS = 0.25
-_SECONDS_PER_UNIT = {b"": 0.001, b"ms": 0.001, b"s": 1, b"m": 60, b"h": 3600, b"d": 86_400}
 
 
 class _Attempt(Visit):
@@ -133,6 +131,7 @@ class QueueWorker(WorkerCore):
             max_processing_ms=milliseconds(self._max_processing_time),
             max_message_bytes=MAX_MESSAGE_BYTES,
             liveness=MUTUAL_LIVENESS,
+            request_hold=True,
             resume=resume if self._token else None,
         )
         return pb.ProcessJobsRequest(start=start)
@@ -145,7 +144,8 @@ class QueueWorker(WorkerCore):
             case "job" if not self._is_leaving:
                 attempt = self._attempts[response.job.delivery_id] = _Attempt(self, response.job.id)
                 self._spawn(self._process(response.job, attempt))
-                self._watch_timer = self._watch_timer or runtime.loop.call_later(WATCH_SECONDS, self._watch)
+                if self._watch_timer is None:
+                    self._watch()
             case "confirmed":
                 for result in response.confirmed.results:
                     self._results.pop(result.delivery_id, None)
@@ -172,13 +172,13 @@ class QueueWorker(WorkerCore):
 
         Silence must be seen twice, because a process that was paused has not read its messages yet.
         """
-        silence = time.monotonic() - self._held_at()
-        is_silent = silence >= max(self._hold_seconds - 3 * WATCH_SECONDS, self._hold_seconds / 2)
+        silence, interval = time.monotonic() - self._held_at(), min(WATCH_SECONDS, self._hold_seconds / 8)
+        is_silent = silence >= self._hold_seconds - 2 * interval
         if is_silent and was_silent:
             for attempt in self._attempts.values():
                 self._lose(attempt, f"no broker has renewed its lock for {silence:.1f} s")
         self._watch_timer = (
-            runtime.loop.call_later(WATCH_SECONDS, self._watch, is_silent) if self._attempts else None
+            runtime.loop.call_later(interval, self._watch, is_silent) if self._attempts else None
         )
 
     async def _process(self, message: pb.DeliveredJob, attempt: _Attempt) -> None:
@@ -261,12 +261,11 @@ class QueueWorker(WorkerCore):
 
 def _own_time_limit(job: pb.DeliveredJob) -> float | None:
     """Returns the job's own `timeout`, which replaces the worker's limit even if it is longer."""
-    for header in job.headers:
-        if header.key == "tidemark.job.timeout" and (
-            found := re.fullmatch(rb"(\d+)(ms|[smhd]|)", header.value)
-        ):
-            return int(found[1]) * _SECONDS_PER_UNIT[found[2]]
-    return None
+    if job.timeout_ms:
+        return job.timeout_ms / 1000
+    # A broker of version 0.1.0 sends the limit only in the header in which it is stored.
+    stored = [each.value for each in job.headers if each.key == "tidemark.job.timeout"]
+    return int(stored[0]) / 1000 if stored and stored[0].isdigit() else None
 
 
 def _completion(job: Job[Any], value: object) -> pb.JobResult:
