@@ -3,7 +3,7 @@
 // backlog. Both must cross the link only once, and the backlog must not delay another partition. Finally,
 // the follower sets the pace of a producer, and must leave the ISR.
 
-import type { PartitionIndex, TopicName } from '@tidemark/core';
+import type { BrokerId, PartitionIndex, TopicName } from '@tidemark/core';
 import type { ReplicationSettings } from '@tidemark/replica';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import { batchOf } from '../loads/record-batch.ts';
@@ -33,8 +33,14 @@ export async function runSlowLinkTrial(
   // A session whose heartbeats were lost in the last faults can still expire.
   await world.clock.advance(1_000);
   await waitUntilAllBrokersServe(world);
+  if (world.violations.first !== undefined) return;
   const first = prng.below(world.hosts.length);
-  const hosts = [0, 1, 2].map((at) => world.hosts[(first + at) % world.hosts.length]!);
+  // The first host must lead, and a broker that has kept crashing leads only as the last resort.
+  const { image } = world.furthest()!.serving!.node.metadata;
+  const unfitness = ({ id }: SimHost): number => image.impairments(id as number as BrokerId).length;
+  const hosts = [0, 1, 2]
+    .map((at) => world.hosts[(first + at) % world.hosts.length]!)
+    .sort((one, other) => unfitness(one) - unfitness(other));
   // A batch that fills the follower's window does delay the other partitions.
   const maxWriteMs = windowBytes > 2 * BATCH_BYTES ? MAX_WRITE_MS : Infinity;
   await new SlowLinkTrial(world, hosts, 60 + prng.below(30)).run(maxWriteMs);
