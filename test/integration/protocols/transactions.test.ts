@@ -68,6 +68,8 @@ describe('transactions in a cluster @extended', () => {
     await transfer('c', 3, 'commit', async () => {
       const { coordinatorId } = await cluster.admin().transactions.describe('clearing-1');
       await cluster.node(coordinatorId).server.kill();
+      // kafkajs does not repeat EndTxn while the next coordinator is loading.
+      await eventually('the next coordinator', () => cluster.admin().transactions.describe('clearing-1'));
     });
     /** Values by partition and offset, because a consumer may get a record again after a rebalance. */
     const seen = new Map<string, Map<string, string>>();
