@@ -95,7 +95,10 @@ export async function openNode(ports: NodePorts, settings: NodeSettings): Promis
     parts.hasStarted = true;
     return { ...node, close: (clients) => diskHealth.unlessHanging(node.close(clients)) };
   } catch (cause) {
-    await parts.close();
+    // A full disk fails the closing too, and that error must not replace the reason and its remedy.
+    await parts
+      .close()
+      .catch((error: unknown) => ports.log.warn({ cause: String(error) }, 'the node was not closed cleanly'));
     throw startupFailure(cause, ports.directory);
   }
 }

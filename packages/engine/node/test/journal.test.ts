@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import { METADATA_VERSION_LEVEL, type PartitionIndex } from '@tidemark/core';
-import { withConstants } from '@tidemark/node';
+import { StartupError, withConstants } from '@tidemark/node';
 import { BatchBuilder } from '@tidemark/record';
 import { noClients, startCluster } from './node-cluster.ts';
 
@@ -100,6 +100,24 @@ describe('the journal of a node', () => {
     await createTopic('another');
     await produce();
     expect(disk.contents().has(ENTRIES)).to.equal(true);
+  });
+
+  it('ends the start with the remedy if the disk becomes too full to note its loss', async () => {
+    const { clock, machines, produce } = await startWithTopic(1);
+    const machine = machines[0]!;
+    await produce();
+    await clock.settle(machine.node.close(noClients));
+    await clock.settle(machine.disk.open(MARKER, 'create').then((file) => file.close()));
+    const started = machine.startAgain((disk, store) => {
+      const fillsAtNote = (path: string): boolean => {
+        if (path.includes('lost-journal')) store.capacityBytes = 0;
+        return store.capacityBytes === 0;
+      };
+      disk.inject({ error: 'ENOSPC', operation: 'write', path: fillsAtNote, times: Infinity });
+    });
+    const failure = await clock.settle(started.catch((error: unknown) => error));
+    expect(failure).to.be.instanceOf(StartupError);
+    expect(String(failure)).to.include('lost-journal');
   });
 
   for (const isLost of [true, false]) {

@@ -23,8 +23,8 @@ interface Machine {
   readonly errors: readonly string[];
   /** Stops the node, and starts it again on a disk without free space. */
   readonly restartFull: () => Promise<Machine>;
-  /** Starts the node again after it was closed. */
-  readonly startAgain: () => Promise<Machine>;
+  /** Starts the node again after it was closed. `prepare` can add faults to the storage of the new process. */
+  readonly startAgain: (prepare?: (disk: SimDisk, store: SimKeyValueStore) => void) => Promise<Machine>;
   readonly disk: SimDisk;
 }
 
@@ -93,11 +93,14 @@ export async function startCluster(
       full.capacityBytes = full.usedBytes;
       return start(id, [full, store.fork('all', new SimPrng(id), { clock })]);
     };
-    const startAgain = (): Promise<Machine> =>
-      start(id, [
+    const startAgain: Machine['startAgain'] = (prepare) => {
+      const storage = [
         disk.passOn({ clock, capacityBytes: disk.capacityBytes }),
         store.fork('all', new SimPrng(id), { clock }),
-      ]);
+      ] as const;
+      prepare?.(...storage);
+      return start(id, storage);
+    };
     return { node, hang, setFull, errors, restartFull, startAgain, disk };
   };
   const machines = await clock.settle(Promise.all(ids.map((id) => start(id))));
