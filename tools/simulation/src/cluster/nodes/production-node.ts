@@ -208,6 +208,10 @@ class ProductionNode implements SimulatedNode {
     this.#digester = digester;
   }
 
+  get isStarting(): boolean {
+    return this.serving === undefined;
+  }
+
   get image(): ImageView {
     return new ProductionImageView(this.#node.image, this.#digester);
   }

@@ -417,7 +417,8 @@ export class SimHost {
    */
   #mayEnd({ node, isStopping, hasHungWhileStopping }: Incarnation): boolean {
     if (hasHungWhileStopping || (isStopping && this.#isHanging)) return true;
-    return this.#trouble === 'failing' || (this.#trouble === 'full' && (node === undefined || isStopping));
+    const isStarting = node === undefined || node.isStarting === true;
+    return this.#trouble === 'failing' || (this.#trouble === 'full' && (isStarting || isStopping));
   }
 
   /** The process has ended itself. */

@@ -127,6 +127,8 @@ export interface ServingBroker {
 export interface SimulatedNode {
   /** Undefined until the broker is unfenced, and for nodes that do not serve clients. */
   readonly serving?: ServingBroker | undefined;
+  /** True while a broker has joined the quorum, but has not finished its start. */
+  readonly isStarting?: boolean;
   readonly image: ImageView;
   readonly status: NodeStatus;
   /** Whether the node also stores records, not only metadata. */
