@@ -34,7 +34,7 @@ export { CommittedOffsets } from './group/committed-offsets.ts';
 export { ConsumerMembership } from './group/consumer-membership.ts';
 export type { CoordinatorCaller, CoordinatorCallOptions } from './group/coordinator-calls.ts';
 export { MEMBER_REMOVED_ERRORS, newMemberId } from './group/member-identity.ts';
-export { GUARDED_RECORDS, RetryState } from './group/retry-state.ts';
+export { GUARDED_RECORDS, MAX_RETRY_DELAY_MS, RetryState } from './group/retry-state.ts';
 export { fixedSubscription } from './group/subscription.ts';
 export { fencedAddresses } from './metadata/broker-addresses.ts';
 export { wireIsolationLevel, wireTimestamp, type LookupSpec } from './metadata/offset-lookup.ts';

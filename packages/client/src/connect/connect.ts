@@ -12,7 +12,7 @@ import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { addFlow, type Flow, type FlowOptions } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
-import { requireInteger } from '../settings/argument-checks.ts';
+import { requireHandler, requireInteger } from '../settings/argument-checks.ts';
 import type { FormatOptions } from './data-format.ts';
 import { detached } from './detached.ts';
 import { durationMs, type Duration } from '../settings/duration.ts';
@@ -24,8 +24,10 @@ import {
   type BorrowOptions,
   type CloseOptions,
   type ErrorListener,
+  type Worker,
 } from './shared-clients.ts';
-import { Topic, type TopicOptions } from './topic.ts';
+import type { TopicEvent } from './topic-event.ts';
+import { Topic, type TopicOptions, type TopicProcessOptions } from './topic.ts';
 import type { TransactionBuffer } from './transaction-buffer.ts';
 import { userTransactionPrefix } from './transactional-ids.ts';
 
@@ -153,6 +155,24 @@ export class Tidemark {
   }
 
   /**
+   * Like `Topic.process`, with one worker for several topics of this client. Each record is decoded by the
+   * deserializer of its own topic, which `event.topic` names.
+   *
+   * @example
+   * const topics = [tidemark.topic('orders'), tidemark.topic('refunds')];
+   * tidemark.process(topics, 'billing', ({ topic, data }) => console.log(topic, data));
+   */
+  process<Data extends readonly unknown[]>(
+    topics: { readonly [Index in keyof Data]: Topic<Data[Index]> },
+    group: string,
+    handler: (event: TopicEvent<Data[number]>) => unknown,
+    options: TopicProcessOptions = {},
+  ): Worker {
+    requireHandler(handler, 'process(topics, group, handler, options)');
+    return Topic.processAll<Data[number]>(this.#clients, topics, group, handler, options);
+  }
+
+  /**
    * Calls `work`, and then atomically stores all jobs and records that it added with the `transaction`
    * option. Resolves with the result of `work` after the commit.
    *
@@ -187,8 +207,8 @@ export class Tidemark {
   }
 
   /**
-   * Whether all workers of this client are healthy, as their `status` says. Closed workers do not count. It is
-   * false once the client's `close` was called, and makes no call to a broker.
+   * Whether all workers of this client are healthy, as their `status` says. Closed workers do not count. It
+   * is false once the client's `close` was called, and makes no call to a broker.
    */
   isHealthy(): boolean {
     return this.#clients.isHealthy();

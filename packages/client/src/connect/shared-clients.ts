@@ -16,6 +16,7 @@ import type { Incoming, MiddlewareChain, Outgoing } from './middleware.ts';
 import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
+import { SuspectGate } from './suspect-gate.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 import { WorkerMonitor, type MonitoredLoop, type WorkerStatus } from './worker-status.ts';
@@ -77,6 +78,7 @@ export class SharedClients {
   readonly middleware: MiddlewareChain;
   readonly provisioner: Provisioner;
   readonly workerWirings: ShareWiringPool;
+  readonly suspects: SuspectGate;
   readonly #records: RecordWriter;
   readonly #transactions: TransactionWriter;
   readonly #transactionPrefix: string;
@@ -118,6 +120,7 @@ export class SharedClients {
     this.middleware = middleware;
     this.provisioner = owner?.provisioner ?? new Provisioner(options);
     this.workerWirings = owner?.workerWirings ?? new ShareWiringPool(options);
+    this.suspects = owner?.suspects ?? new SuspectGate(this.clock);
     const { writes } = this.provisioner;
     this.#records = owner ? owner.#records : new RecordWriter(options, writes, sendTimeoutMs);
     this.#requests = owner ? owner.#requests : new RecordWriter(options, writes, sendTimeoutMs);

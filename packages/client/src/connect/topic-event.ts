@@ -36,7 +36,7 @@ export class TopicEvent<T> extends RecordFields {
 
   /**
    * Aborted when the worker stops waiting for the handler: after `maxProcessingTime`, or the timeout of
-   * `close`.
+   * `close`. It is also aborted when the worker learns that it has lost the partition.
    */
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;

@@ -3,61 +3,56 @@
 //
 // Contract: the offset of a record is committed only together with the writes of a successful attempt, or
 // with its dead letter. A record that waits for its next attempt stops only its own partition. Attempts
-// outlast the process; see retry-metadata.ts.
+// outlast the process; see group/retry-state.ts.
 import { settledUntil } from '@tidemark/async';
-import { retryDelayMs, type RetryPolicy } from '@tidemark/config';
 import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import type { CoordinatorContact } from '../group/coordinator-contact.ts';
+import { newMemberId } from '../group/member-identity.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
-import { stringDeserializer } from '../serializers.ts';
-import type { DataFormat } from './data-format.ts';
-import { droppedJobsError } from './follow-up-jobs.ts';
-import { buildDeadLetter } from './dead-letter.ts';
-import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { UnrecoverableError } from '../jobs/retries.ts';
-import { withRetryMetadata, parseRetryMetadata, type RetryMetadata } from './retry-metadata.ts';
+import type { TopicPartition } from '../metadata/cluster-info.ts';
+import { stringDeserializer } from '../serializers.ts';
+import { droppedJobsError } from './follow-up-jobs.ts';
+import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
+import {
+  notedOffset,
+  ProcessedPartitions,
+  type ProcessedPartition,
+  type SourceRecord,
+} from './processed-partitions.ts';
+import { RecordAttempts, type AttemptOptions } from './record-attempts.ts';
 import { BASE_ROUND_RECORDS, RoundSize } from './round-size.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
-import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
-import { TopicEvent } from './topic-event.ts';
+import type { TimeLimit } from './time-limit.ts';
 import { MAX_TRANSACTION_BYTES, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 import { groupTransactionPrefix } from './transactional-ids.ts';
 
-type SourceRecord = ConsumerRecord<string, Uint8Array>;
-
-export interface TopicProcessorOptions<T> {
-  readonly topic: string;
-  readonly group: string;
-  readonly format: DataFormat<T>;
-  readonly handler: (event: TopicEvent<T>) => unknown;
-  readonly attempts: number;
-  readonly retries: RetryPolicy;
-  readonly deadLetterTopic: string;
-  readonly maxProcessingMs: number;
-  readonly setUp: () => Promise<void>;
-}
-
-/** The last failure in a partition. */
-interface Failure {
-  readonly offset: number;
-  readonly attempt: number;
-  readonly error: unknown;
-}
-
 /** A round: the processed records whose offsets and writes are committed in one transaction. */
 interface Round {
-  readonly records: SourceRecord[];
+  /** The last processed record of each partition. */
+  readonly processed: Map<ProcessedPartition, SourceRecord>;
+  /** The offsets of the records that wait for another attempt. */
+  readonly waiting: Map<ProcessedPartition, number>;
+  /** The partitions to give up after the commit, each with the delay of its next record. */
+  readonly stuck: Map<ProcessedPartition, number>;
   readonly writes: BufferedWrite[];
-  /** Offset commits with the retry state of records that have failed and wait for another attempt. */
-  readonly notes: OffsetToCommit[];
+  recordCount: number;
   sizeBytes: number;
 }
 
-const newRound = (): Round => ({ records: [], writes: [], notes: [], sizeBytes: 0 });
+const newRound = (): Round => ({
+  processed: new Map(),
+  waiting: new Map(),
+  stuck: new Map(),
+  writes: [],
+  recordCount: 0,
+  sizeBytes: 0,
+});
 
+/** How long a rebalance waits for the commit that tells the next owner that this worker has not crashed. */
+const HANDOVER_TIMEOUT_MS = 10_000;
 /**
  * A round starts no further handler after this time, so that it does not delay its commit or a rebalance for
  * long.
@@ -91,58 +86,50 @@ const REBALANCE_ERRORS: ReadonlySet<string> = new Set([
 
 export class TopicProcessor<T> implements WorkerLoop {
   readonly #clients: SharedClients;
-  readonly #options: TopicProcessorOptions<T>;
+  readonly #options: AttemptOptions<T>;
   readonly #consumer: Consumer<string>;
   readonly #writer: TransactionWriter;
-  readonly #limit: TimeLimit;
-  readonly #setUpDeadLetters: () => Promise<unknown>;
-  /** Map from partition to the latest failure in it. */
-  readonly #failures = new Map<number, Failure>();
-  readonly #pausedUntilMs = new Map<number, number>();
-  /**
-   * Map from partition to the last offset that is committed record by record, to find the record that crashes
-   * the process or whose writes a broker rejects. A partition has no entry before its first round.
-   */
-  readonly #suspectsTo = new Map<number, number>();
+  readonly #attempts: RecordAttempts<T>;
+  readonly #partitions: ProcessedPartitions;
   readonly #roundSize = new RoundSize();
-  #round: Promise<void> = Promise.resolve();
-  #running: TopicEvent<T> | undefined;
+  #round = newRound();
+  #processing: Promise<void> = Promise.resolve();
   #isSubscribed = false;
+  #isClosing = false;
   #filteredDueMs = 0;
   #lastPollError: unknown;
 
-  constructor(
-    clients: SharedClients,
-    options: TopicProcessorOptions<T>,
-    coordinatorContact: CoordinatorContact,
-  ) {
+  constructor(clients: SharedClients, options: AttemptOptions<T>, coordinatorContact: CoordinatorContact) {
+    const { group, maxProcessingMs } = options;
+    const { config, random = Math.random } = clients.options;
     this.#clients = clients;
     this.#options = options;
     this.#consumer = new Consumer<string>({
       ...clients.options,
       coordinatorContact,
-      groupId: options.group,
+      groupId: group,
       config: {
-        ...clients.options.config,
+        ...config,
+        'group.protocol': 'consumer',
         'auto.offset.reset': 'earliest',
         'isolation.level': 'read_committed',
         'enable.auto.commit': false,
-        'max.poll.interval.ms': Math.min(options.maxProcessingMs + MAX_COMMIT_MS, MAX_TIMER_MS),
+        'max.poll.interval.ms': Math.min(maxProcessingMs + MAX_COMMIT_MS, MAX_TIMER_MS),
       },
       keyDeserializer: stringDeserializer,
       onError: (error) => clients.onError(error),
     });
     this.#writer = new TransactionWriter(
       clients.options,
-      groupTransactionPrefix(options.group),
+      groupTransactionPrefix(group),
       clients.provisioner.writes,
     );
-    this.#limit = new TimeLimit(clients.clock, options.maxProcessingMs);
-    this.#setUpDeadLetters = clients.provisioner.declareDeadLetterTopic(options.deadLetterTopic);
+    this.#attempts = new RecordAttempts(clients, options);
+    this.#partitions = new ProcessedPartitions(this.#consumer, clients.clock, newMemberId(random));
   }
 
   get handlers(): TimeLimit {
-    return this.#limit;
+    return this.#attempts.limit;
   }
 
   get readError(): unknown {
@@ -150,47 +137,49 @@ export class TopicProcessor<T> implements WorkerLoop {
   }
 
   async run(closing: AbortSignal): Promise<void> {
-    await Promise.all([this.#options.setUp(), this.#setUpDeadLetters()]);
+    const setUps = [...this.#options.sources.values()].map(({ setUp }) => setUp());
+    await Promise.all([...setUps, this.#attempts.setUpDeadLetters()]);
     while (!closing.aborted) {
-      if (this.#limit.isFull) {
+      if (this.handlers.isFull) {
         // Leave the group, so that other members get the partitions.
         this.#isSubscribed = false;
         await this.#consumer.unsubscribe();
-        await this.#limit.waitForRoom(closing);
+        await this.handlers.waitForRoom(closing);
         continue;
       }
       const records = await this.#poll(closing);
-      this.#round = this.#process(records, closing);
-      await this.#round;
+      this.#processing = this.#process(records, closing);
+      await this.#processing;
     }
   }
 
   async close(timeout: AbortSignal): Promise<void> {
-    await settledUntil([this.#round], timeout);
-    this.#limit.close();
+    this.#isClosing = true;
+    await settledUntil([this.#processing], timeout);
     // Close the writer before aborting the handler, so that the partial work of a handler that stops early is
     // never committed.
     const writerClosed = this.#writer.close(CLEANUP_TIMEOUT_MS);
-    this.#running?.abort(new TidemarkError('INVALID_REQUEST', 'the worker is closed'));
+    this.#attempts.close();
+    this.#clients.suspects.leave(this);
     await writerClosed;
     await this.#consumer.close({ timeoutMs: CLEANUP_TIMEOUT_MS });
   }
 
   async #poll(signal: AbortSignal): Promise<readonly SourceRecord[]> {
     if (!this.#isSubscribed) {
-      this.#consumer.subscribe([this.#options.topic], {
-        onAssigned: (partitions) => {
-          for (const { partition } of partitions) this.#suspectsTo.delete(partition);
+      this.#consumer.subscribe([...this.#options.sources.keys()], {
+        onRevoked: (partitions) => this.#handOver(partitions),
+        // A member always loses all its partitions.
+        onLost: (partitions) => {
+          this.#partitions.end(partitions);
+          this.#attempts.onLost();
         },
       });
     }
     this.#isSubscribed = true;
     try {
-      return await this.#consumer.poll({
-        maxRecords: this.#roundSize.records,
-        timeoutMs: this.#resumeDue(),
-        signal,
-      });
+      const timeoutMs = Math.min(POLL_MS, this.#partitions.resumeDue());
+      return await this.#consumer.poll({ maxRecords: this.#roundSize.records, timeoutMs, signal });
     } catch (error) {
       // The consumer throws a partition's error only once. The same error twice means that the membership has
       // ended, which only subscribing again repairs.
@@ -203,18 +192,12 @@ export class TopicProcessor<T> implements WorkerLoop {
     }
   }
 
-  /** Resumes the partitions whose retry backoff has ended. Returns how long the next poll may wait, in ms. */
-  #resumeDue(): number {
-    const nowMs = this.#clients.clock.monotonicMs();
-    let waitMs = POLL_MS;
-    for (const [partition, untilMs] of this.#pausedUntilMs) {
-      if (untilMs > nowMs) waitMs = Math.min(waitMs, untilMs - nowMs);
-      else {
-        this.#pausedUntilMs.delete(partition);
-        this.#consumer.resume(this.#consumer.assignment.filter((each) => each.partition === partition));
-      }
-    }
-    return waitMs;
+  /** A failure does not stop the rebalance. The next owner then treats some records as suspects. */
+  async #handOver(partitions: readonly TopicPartition[]): Promise<void> {
+    const timeoutMs = this.#isClosing ? CLEANUP_TIMEOUT_MS : HANDOVER_TIMEOUT_MS;
+    await this.#partitions.handOver(partitions, timeoutMs).catch((error: unknown) => {
+      if (!this.#isClosing && !isRebalance(error)) this.#clients.onError(error);
+    });
   }
 
   /**
@@ -223,171 +206,144 @@ export class TopicProcessor<T> implements WorkerLoop {
    */
   async #process(records: readonly SourceRecord[], closing: AbortSignal): Promise<void> {
     const { clock } = this.#clients;
-    let round = newRound();
     try {
-      const stopped = await this.#takeOver(records);
+      const polled = await this.#partitions.adopt(records);
+      await this.#guard(polled);
       const startMs = clock.monotonicMs();
-      const endMs = startMs + MAX_ROUND_MS;
-      for (const record of records) {
-        if (stopped.has(record.partition)) continue;
-        const mustStop =
-          closing.aborted || clock.monotonicMs() >= endMs || round.sizeBytes >= MAX_TRANSACTION_BYTES / 4;
-        const isSuspect = !mustStop && record.offset <= this.#suspectsTo.get(record.partition)!;
-        if (isSuspect) {
-          await this.#commit(round);
-          round = newRound();
-          await this.#noteAttempt(record);
-        }
-        if (mustStop || !(await this.#attempt(record, round))) {
-          stopped.add(record.partition);
-          this.#consumer.seek(record, record.offset);
-        }
-        if (!isSuspect) continue;
-        await this.#commit(round);
-        round = newRound();
-      }
-      const handledMs = clock.monotonicMs();
-      await this.#commit(round);
-      this.#roundSize.committed(round.records.length, handledMs - startMs, clock.monotonicMs() - handledMs);
+      for (const [partition, own] of polled)
+        await this.#handleAll(partition, own, startMs + MAX_ROUND_MS, closing);
+      const [handledMs, { recordCount }] = [clock.monotonicMs(), this.#round];
+      await this.#commit();
+      this.#roundSize.committed(recordCount, handledMs - startMs, clock.monotonicMs() - handledMs);
       if (!closing.aborted) await this.#commitFiltered();
     } catch (error) {
+      const round = this.#round;
+      this.#round = newRound();
       this.#roundSize.failed();
       this.#consumer.seekToCommitted();
       if (error instanceof TidemarkError && RECORD_ERRORS.has(error.error)) this.#rejected(round, error);
-      else if (!(error instanceof CommitFailed && REBALANCE_ERRORS.has(error.error))) throw error;
+      else if (!isRebalance(error)) throw error;
     }
   }
 
-  /**
-   * Prepares newly assigned partitions: reads the previous owner's retry state from the committed offset, or
-   * writes a first note (see retry-metadata.ts). Returns the partitions that must still wait for a backoff.
-   */
-  async #takeOver(records: readonly SourceRecord[]): Promise<Set<number>> {
-    const ranges = new Map<
-      number,
-      { readonly first: SourceRecord; readonly lastOffset: number; readonly count: number }
-    >();
-    for (const record of records) {
-      const { partition, offset } = record;
-      if (this.#suspectsTo.has(partition)) continue;
-      const { first = record, count = 0 } = ranges.get(partition) ?? {};
-      if (count < BASE_ROUND_RECORDS) ranges.set(partition, { first, lastOffset: offset, count: count + 1 });
-    }
-    const waiting = new Set<number>();
-    if (ranges.size === 0) return waiting;
-    const taken = [...ranges.values()];
-    const committed = await this.#consumer.committed(taken.map(({ first }) => first));
-    const notes = taken.map(({ first }, at) => parseRetryMetadata(first, committed[at]));
-    const unnoted = taken.filter((_, at) => notes[at] === undefined);
+  /** Stores a guard before the first records of a partition. */
+  async #guard(polled: ReadonlyMap<ProcessedPartition, readonly SourceRecord[]>): Promise<void> {
+    const unguarded = [...polled].filter(([{ isGuarded }]) => !isGuarded);
+    for (const [{ retries }, own] of unguarded) retries.guard(own[0]!.offset, own.at(-1)!.offset);
     await this.#write(
       [],
-      unnoted.map(({ first, lastOffset }) => withRetryMetadata(first, { suspectsTo: lastOffset })),
+      unguarded.map(([partition, own]) => notedOffset(partition, own[0]!.offset)),
     );
-    for (const [at, { first }] of taken.entries()) {
-      const delayMs = this.#adopt(first, notes[at]);
-      if (delayMs <= 0) continue;
-      this.#pause(first, delayMs);
-      this.#consumer.seek(first, first.offset);
-      waiting.add(first.partition);
-    }
-    return waiting;
+    for (const [partition] of unguarded) partition.isGuarded = true;
   }
 
-  /**
-   * Takes over the retry state that the partition's previous owner left. Returns the time until the record's
-   * next attempt, in ms.
-   */
-  #adopt(
+  /** Handles the records of a partition until one of them must wait, or the round ends at `endMs`. */
+  async #handleAll(
+    partition: ProcessedPartition,
+    records: readonly SourceRecord[],
+    endMs: number,
+    closing: AbortSignal,
+  ): Promise<void> {
+    for (const record of records) {
+      const { offset } = record;
+      const mustStop =
+        closing.aborted ||
+        partition.hasEnded ||
+        this.#clients.clock.monotonicMs() >= endMs ||
+        this.#round.sizeBytes >= MAX_TRANSACTION_BYTES / 4;
+      const isSingle = partition.retries.isSuspect(offset) || offset <= partition.singleTo;
+      const isDone =
+        !mustStop &&
+        (await (isSingle
+          ? this.#handleSingle(partition, record, closing)
+          : this.#handle(partition, record, closing)));
+      if (isDone) continue;
+      if (!partition.hasEnded) this.#consumer.seek(record, offset);
+      return;
+    }
+  }
+
+  /** Adds a record to the round. Resolves with false if the record is not processed. */
+  async #handle(partition: ProcessedPartition, record: SourceRecord, closing: AbortSignal): Promise<boolean> {
+    const { suspects } = this.#clients;
+    // The wait is short, because a rebalance needs the next poll.
+    if (!suspects.tryEnter(this) && !(await suspects.enter(this, POLL_MS, closing))) return false;
+    try {
+      return await this.#attempt(partition, record, closing);
+    } finally {
+      suspects.leave(this);
+    }
+  }
+
+  /** Like `#handle`, in a round of its own. A suspect also runs alone, after its attempt is noted. */
+  async #handleSingle(
+    partition: ProcessedPartition,
     record: SourceRecord,
-    { suspectsTo, attempts = 0, retryAtMs }: RetryMetadata = { suspectsTo: -1 },
-  ): number {
-    const { partition, offset } = record;
-    this.#suspectsTo.set(partition, suspectsTo);
-    this.#failures.delete(partition);
-    if (attempts === 0) return 0;
-    if (retryAtMs === undefined) {
-      const text = `attempt ${attempts} has not ended: its worker crashed, was closed or lost the partition`;
-      this.#failed(record, attempts, new Error(text));
-      return 0;
+    closing: AbortSignal,
+  ): Promise<boolean> {
+    const { suspects } = this.#clients;
+    const { retries } = partition;
+    const { offset } = record;
+    await this.#commit();
+    if (!retries.isSuspect(offset) || this.#attempts.isExhausted(partition, record)) {
+      const isDone = await this.#handle(partition, record, closing);
+      await this.#commit();
+      return isDone;
     }
-    const error = new Error(`attempt ${attempts} has failed in another worker`);
-    this.#failures.set(partition, { offset, attempt: attempts, error });
-    // Wait no longer than the full backoff, because the previous worker's clock may be ahead.
-    return Math.min(retryAtMs - this.#clients.clock.wallMs(), retryDelayMs(this.#options.retries, attempts));
-  }
-
-  async #noteAttempt(record: SourceRecord): Promise<void> {
-    const failure = this.#failureOf(record);
-    if (failure !== undefined && this.#isFinal(failure)) return;
-    const suspectsTo = this.#suspectsTo.get(record.partition)!;
-    await this.#write([], [withRetryMetadata(record, { suspectsTo, attempts: (failure?.attempt ?? 0) + 1 })]);
-  }
-
-  /**
-   * Runs the handler for a record, and adds its writes or its dead letter to the round. Returns false if the
-   * record needs another attempt.
-   */
-  async #attempt(record: SourceRecord, round: Round): Promise<boolean> {
-    const { format, handler, retries, deadLetterTopic, group } = this.#options;
-    let failure = this.#failureOf(record);
-    if (failure === undefined || !this.#isFinal(failure)) {
-      const attempt = (failure?.attempt ?? 0) + 1;
-      try {
-        const event = new TopicEvent(record, format.decode(record.valueBytes), attempt, group);
-        const { transaction } = event;
-        this.#running = event;
-        const { writes } = await transaction.collect(() =>
-          this.#limit.apply(this.#clients.callHandler(handler, event)),
-        );
-        for (const write of writes) round.writes.push(write);
-        round.sizeBytes += transaction.sizeBytes;
-        round.records.push(record);
-        return true;
-      } catch (error) {
-        if (error instanceof TimeLimitExceeded) this.#running?.abort(error);
-        failure = this.#failed(record, attempt, error);
-      } finally {
-        this.#running = undefined;
+    try {
+      if ((await suspects.enterAlone(this, closing)) && !partition.hasEnded) {
+        retries.begin(offset, retries.usedAttempts(offset) + 1);
+        await this.#write([], [notedOffset(partition, offset)]);
       }
+      const isDone = await this.#attempt(partition, record, closing);
+      // Until this commit, a crash of another handler would use an attempt of this record.
+      await this.#commit();
+      return isDone;
+    } finally {
+      suspects.leave(this);
     }
-    if (this.#isFinal(failure)) {
-      const letter = buildDeadLetter(
-        deadLetterTopic,
-        record,
-        {
-          group,
-          attempt: failure.attempt,
-          error: failure.error,
-        },
-        this.#clients.options.namespace,
-      );
-      round.writes.push({ record: letter, setUp: this.#setUpDeadLetters });
-      round.records.push(record);
-      return true;
-    }
-    const delayMs = retryDelayMs(retries, failure.attempt);
-    this.#pause(record, delayMs);
-    const retryAtMs = Math.ceil(this.#clients.clock.wallMs() + delayMs);
-    round.notes.push(
-      withRetryMetadata(record, { suspectsTo: record.offset, attempts: failure.attempt, retryAtMs }),
-    );
-    return false;
   }
 
-  #pause(record: SourceRecord, delayMs: number): void {
-    this.#consumer.pause([record]);
-    this.#pausedUntilMs.set(record.partition, this.#clients.clock.monotonicMs() + delayMs);
+  async #attempt(
+    partition: ProcessedPartition,
+    record: SourceRecord,
+    closing: AbortSignal,
+  ): Promise<boolean> {
+    // This may have changed during the wait for the gate.
+    if (closing.aborted || partition.hasEnded) return false;
+    const round = this.#round;
+    const outcome = await this.#attempts.run(partition, record);
+    if (outcome.kind === 'void') return false;
+    if (outcome.isStuck) round.stuck.set(partition, outcome.kind === 'waits' ? outcome.delayMs : 0);
+    if (outcome.kind === 'waits') {
+      this.#partitions.pause(partition, outcome.delayMs);
+      round.waiting.set(partition, record.offset);
+      return false;
+    }
+    for (const write of outcome.writes) round.writes.push(write);
+    round.sizeBytes += outcome.sizeBytes;
+    round.recordCount += 1;
+    round.processed.set(partition, record);
+    partition.retries.onDelivered(record.offset);
+    return true;
   }
 
-  async #commit({ records, writes, notes }: Round): Promise<void> {
-    const offsets = new Map<number, OffsetToCommit>();
-    for (const { topic, partition, offset, leaderEpoch } of records) {
-      offsets.set(partition, { topic, partition, offset: offset + 1, leaderEpoch });
-    }
-    for (const note of notes) offsets.set(note.partition, note);
+  /** Commits the round and begins the next one. After an error, `#round` is still the failed round. */
+  async #commit(): Promise<void> {
+    const { processed, waiting, stuck, writes } = this.#round;
+    const offsets = new Map<ProcessedPartition, OffsetToCommit>();
+    for (const [partition, { offset, leaderEpoch }] of processed)
+      offsets.set(partition, notedOffset(partition, offset + 1, leaderEpoch));
+    for (const [partition, offset] of waiting) offsets.set(partition, notedOffset(partition, offset));
     await this.#write(writes, [...offsets.values()]);
-    for (const { partition, offset } of offsets.values()) {
-      if ((this.#failures.get(partition)?.offset ?? Infinity) < offset) this.#failures.delete(partition);
+    this.#round = newRound();
+    for (const [partition, { offset }] of offsets)
+      if ((partition.failure?.offset ?? Infinity) < offset) partition.failure = undefined;
+    for (const [partition, delayMs] of stuck) {
+      if (partition.hasEnded) continue;
+      // The partition stays paused until it is revoked.
+      this.#partitions.pause(partition, Infinity);
+      this.#consumer.decline(partition, delayMs);
     }
   }
 
@@ -408,32 +364,16 @@ export class TopicProcessor<T> implements WorkerLoop {
    * Narrows down which record's write a broker has rejected, and fails that record once it is alone in a
    * round. Throws if the rejected write is a dead letter, because its record must not be skipped.
    */
-  #rejected({ records }: Round, cause: TidemarkError): void {
+  #rejected({ processed, recordCount }: Round, cause: TidemarkError): void {
     // A large round is first repeated at the base size, before records are committed one by one.
-    if (records.length > BASE_ROUND_RECORDS) return;
-    if (records.length > 1) {
-      for (const { partition, offset } of records) this.#suspectsTo.set(partition, offset);
-      return;
+    if (recordCount > BASE_ROUND_RECORDS) return;
+    for (const [partition, record] of processed) {
+      if (recordCount > 1) partition.singleTo = record.offset;
+      else if (this.#attempts.isExhausted(partition, record)) throw cause;
+      else this.#attempts.fail(partition, record, new UnrecoverableError(cause.message, { cause }));
     }
-    const record = records[0]!;
-    const failure = this.#failureOf(record);
-    if (failure !== undefined && this.#isFinal(failure)) throw cause;
-    this.#failed(record, (failure?.attempt ?? 0) + 1, new UnrecoverableError(cause.message, { cause }));
-  }
-
-  #failureOf({ partition, offset }: SourceRecord): Failure | undefined {
-    const failure = this.#failures.get(partition);
-    return failure?.offset === offset ? failure : undefined;
-  }
-
-  #failed(record: SourceRecord, attempt: number, error: unknown): Failure {
-    const failure = { offset: record.offset, attempt, error };
-    this.#failures.set(record.partition, failure);
-    this.#clients.onError(error, record);
-    return failure;
-  }
-
-  #isFinal({ attempt, error }: Failure): boolean {
-    return attempt >= this.#options.attempts || error instanceof UnrecoverableError;
   }
 }
+
+const isRebalance = (error: unknown): boolean =>
+  error instanceof CommitFailed && REBALANCE_ERRORS.has(error.error);

@@ -9,6 +9,7 @@ import {
   requireInteger,
 } from '../settings/argument-checks.ts';
 import { DataFormat, TOMBSTONE, type FormatOptions } from './data-format.ts';
+import type { TopicSource } from './record-attempts.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from '../jobs/retries.ts';
 import { sendReceipt, type SendReceipt } from './send-receipt.ts';
@@ -96,8 +97,8 @@ export class Topic<T = unknown> {
   }
 
   /**
-   * Appends a record, and resolves with its position when it is stored as `acks` demands. In a transaction, it
-   * resolves at once, and the record is stored with the commit. `TOMBSTONE` and undefined store a record
+   * Appends a record, and resolves with its position when it is stored as `acks` demands. In a transaction,
+   * it resolves at once, and the record is stored with the commit. `TOMBSTONE` and undefined store a record
    * without a value. Rejects with INVALID_RECORD if `data` cannot be serialized, and with the errors of
    * `Producer.send`.
    */
@@ -138,7 +139,8 @@ export class Topic<T = unknown> {
    * If it throws, its writes are dropped, and the partition waits for the backoff, or as `RetryAfter` or
    * `Postpone` says. After the last attempt or
    * an `UnrecoverableError`, the record becomes a dead letter, and the partition continues. An attempt that
-   * crashes the process counts, too.
+   * crashes the process counts, too, but a rebalance or `close` does not. If a handler ignores its
+   * signal after `maxProcessingTime`, its partition moves to another worker of the group, if there is one.
    *
    * Throws INVALID_TOPIC_EXCEPTION for an invalid group name. Later errors go to `onError` of `connect`.
    */
@@ -148,22 +150,44 @@ export class Topic<T = unknown> {
     options: TopicProcessOptions = {},
   ): Worker {
     requireHandler(handler, 'process(group, handler, options)');
+    return Topic.processAll(this.#clients, [this], group, handler, options);
+  }
+
+  /** Starts one worker for several topics. @internal */
+  static processAll<T>(
+    clients: SharedClients,
+    topics: readonly Topic<T>[],
+    group: string,
+    handler: (event: TopicEvent<T>) => unknown,
+    options: TopicProcessOptions,
+  ): Worker {
+    const isOwn = (topic: unknown): boolean => topic instanceof Topic && topic.#clients === clients;
+    if (!Array.isArray(topics as unknown) || topics.length === 0 || !topics.every(isOwn)) {
+      const text = "topics must be a list of this client's topics, such as [tidemark.topic('orders')]";
+      throw new TidemarkError('INVALID_REQUEST', text);
+    }
     requireName('group', group, deadLetterTopicName(''));
     requireKnownProperties('process', processOptions, options);
     const { attempts = 5, backoff, deadLetterTopic = deadLetterTopicName(group) } = options;
     requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
-    requireDeadLetterTopic(deadLetterTopic, this.name);
+    const sources = new Map<string, TopicSource<T>>();
+    for (const topic of topics) {
+      const { name } = topic;
+      if (sources.has(name))
+        throw new TidemarkError('INVALID_REQUEST', `topics has ${name} twice; remove one`);
+      requireDeadLetterTopic(deadLetterTopic, name);
+      const setUp = (): Promise<void> => clients.provisioner.ensureSourceTopic(name, topic.#setUp);
+      sources.set(name, { format: topic.#format, setUp });
+    }
     const processor = {
-      topic: this.name,
+      sources,
       group,
-      format: this.#format,
       handler,
       attempts,
       retries: retryPolicy(backoff),
       deadLetterTopic,
       maxProcessingMs: timeLimitMs(options),
-      setUp: () => this.#clients.provisioner.ensureSourceTopic(this.name, this.#setUp),
     };
-    return this.#clients.startWorker((contact) => new TopicProcessor(this.#clients, processor, contact));
+    return clients.startWorker((contact) => new TopicProcessor(clients, processor, contact));
   }
 }

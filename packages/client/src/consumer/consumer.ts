@@ -234,6 +234,16 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     await group.commit(offsets, options);
   }
 
+  /** See `Committer.ownershipEpoch`. @internal */
+  ownershipEpoch(at: TopicPartition): object | undefined {
+    return this.#group?.ownershipEpoch(at);
+  }
+
+  /** See `ConsumerMembership.decline`. It requires `group.protocol=consumer`. @internal */
+  decline(at: TopicPartition, delayMs: number): void {
+    this.#requireGroup().decline(at, delayMs);
+  }
+
   /**
    * Returns offsets that move the group past records which its bindings or filter have skipped. Only
    * partitions whose delivered records are all committed are included. An application that commits explicit

@@ -5,7 +5,7 @@
 // of its offsets are committed. Automatic commits only include records that the application has finished
 // processing.
 import { unlessAborted } from '@tidemark/async';
-import { TidemarkError } from '@tidemark/core';
+import { invariant, TidemarkError } from '@tidemark/core';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -230,6 +230,11 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
         this.#options.onUpdate();
       },
     });
+  }
+
+  decline(at: TopicPartition, delayMs: number): void {
+    invariant(this.#membership instanceof ConsumerMembership, 'only the consumer protocol can decline');
+    void this.#membership.decline(at, delayMs);
   }
 
   /** The consumer assigned its partitions manually and uses the group only for its offsets. */

@@ -15,6 +15,8 @@ interface Note {
   readonly attempts?: number | undefined;
   /** When the next attempt is due, in ms since the Unix epoch. It is absent while an attempt is running. */
   readonly retryAtMs?: number | undefined;
+  /** The length of that delay, which limits the wait if the writer's clock is ahead. */
+  readonly delayMs?: number | undefined;
   /** The writer of the note, which knows that it has not crashed when it finds the note again. */
   readonly owner?: string | undefined;
   /** The last offset that is a suspect for `owner` too. */
@@ -29,22 +31,24 @@ interface Attempts {
   /** One more attempt is running, which a crash would use. */
   readonly hasBegun: boolean;
   readonly retryAtMs: number;
+  readonly delayMs: number;
 }
 
 /** A guard covers this many records, unless the consumer processes more at once. */
 export const GUARDED_RECORDS = 100;
+export const MAX_RETRY_DELAY_MS = 7 * 86_400_000;
 
 const PREFIX = 'tidemark:';
 const MAX_STORED_ATTEMPTS = 2 ** 31 - 2;
-const NO_ATTEMPTS: Attempts = { offset: -1, used: 0, hasBegun: false, retryAtMs: 0 };
+const NO_ATTEMPTS: Attempts = { offset: -1, used: 0, hasBegun: false, retryAtMs: 0, delayMs: 0 };
 
 /** The metadata is validated, because other clients of the group can store any text in it. */
 function parseNote(metadata: string): Note | undefined {
   if (!metadata.startsWith(PREFIX)) return undefined;
   try {
     const note = JSON.parse(metadata.slice(PREFIX.length)) as Note;
-    const { suspectsTo, attempts = 0, retryAtMs = 0, inheritedTo = -1 } = note;
-    const areIntegers = [suspectsTo, attempts, retryAtMs, inheritedTo].every(Number.isSafeInteger);
+    const { suspectsTo, attempts = 0, retryAtMs = 0, delayMs = 0, inheritedTo = -1 } = note;
+    const areIntegers = [suspectsTo, attempts, retryAtMs, delayMs, inheritedTo].every(Number.isSafeInteger);
     return areIntegers && attempts >= 0 && attempts <= MAX_STORED_ATTEMPTS ? note : undefined;
   } catch {
     return undefined;
@@ -78,7 +82,8 @@ export class RetryState {
     this.#suspectsTo = isOwn ? inheritedTo : suspectsTo;
     this.#guardedTo = isOwn ? suspectsTo : -1;
     const used = attempts - Number(hasBegun);
-    this.#attempts = { offset: committed!.offset, used, hasBegun, retryAtMs: retryAtMs ?? 0 };
+    const delayMs = Math.min(note.delayMs ?? Infinity, MAX_RETRY_DELAY_MS);
+    this.#attempts = { offset: committed!.offset, used, hasBegun, retryAtMs: retryAtMs ?? 0, delayMs };
   }
 
   /** Returns true if the record may have crashed an earlier owner. */
@@ -91,9 +96,15 @@ export class RetryState {
     return this.#attemptsOf(offset).used;
   }
 
-  /** Returns when the record is due, in ms since the Unix epoch, or 0 if it has no delay. */
+  /** Returns when the record is due, in ms since the Unix epoch, or 0 unless its last attempt has ended. */
   retryAtMs(offset: number): number {
     return this.#attemptsOf(offset).retryAtMs;
+  }
+
+  /** Returns how long the record must still wait at the time `wallMs`. It is due if that is not positive. */
+  remainingDelayMs(offset: number, wallMs: number): number {
+    const { retryAtMs, delayMs } = this.#attemptsOf(offset);
+    return Math.min(delayMs, Math.ceil(retryAtMs - wallMs));
   }
 
   /** Covers the records that the owner is about to get, which end at `lastOffset` or earlier. */
@@ -103,7 +114,10 @@ export class RetryState {
     this.#guardedLeft = this.#guardedRecords;
   }
 
-  /** Call this for each record that the owner gets, in order. The guard continues after the suspects. */
+  /**
+   * Call this for each record that the owner gets or finishes, in order. The guard continues after the
+   * suspects.
+   */
   onDelivered(offset: number): void {
     if (this.isSuspect(offset)) {
       if (--this.#suspectsLeft === 0) this.#suspectsTo = offset;
@@ -112,12 +126,16 @@ export class RetryState {
 
   /** Notes that the attempt with this number is about to begin. */
   begin(offset: number, attempt: number): void {
-    this.#attempts = { offset, used: attempt - 1, hasBegun: true, retryAtMs: 0 };
+    this.#attempts = { ...NO_ATTEMPTS, offset, used: attempt - 1, hasBegun: true };
   }
 
-  /** Notes that an attempt has ended without success, and that the record has now used `used` attempts. */
-  end(offset: number, used: number, retryAtMs: number): void {
-    this.#attempts = { offset, used, hasBegun: false, retryAtMs };
+  /**
+   * Notes that an attempt has ended without success at `wallMs`, and that the record has now used `used`
+   * attempts.
+   */
+  end(offset: number, used: number, wallMs: number, delayMs: number): void {
+    const retryAtMs = Math.ceil(wallMs + delayMs);
+    this.#attempts = { offset, used, hasBegun: false, retryAtMs, delayMs: Math.ceil(delayMs) };
   }
 
   /**
@@ -141,7 +159,7 @@ export class RetryState {
 
   /** Returns the metadata for a commit of `offset`. It is empty if there is nothing to note. */
   metadataAt(offset: number): string {
-    const { used, hasBegun, retryAtMs } = this.#attemptsOf(offset);
+    const { used, hasBegun, retryAtMs, delayMs } = this.#attemptsOf(offset);
     const lastOffset = Math.max(this.#suspectsTo, this.#guardedTo, hasBegun ? offset : -1);
     const hasEnded = !hasBegun && (used > 0 || retryAtMs > 0);
     if (lastOffset < offset && !hasEnded) return '';
@@ -149,6 +167,7 @@ export class RetryState {
       suspectsTo: lastOffset < offset ? -1 : lastOffset,
       attempts: used + Number(hasBegun) || undefined,
       retryAtMs: hasEnded ? retryAtMs : undefined,
+      delayMs: retryAtMs > 0 ? delayMs : undefined,
       owner: this.#owner,
       inheritedTo: this.isSuspect(offset) ? this.#suspectsTo : undefined,
     };

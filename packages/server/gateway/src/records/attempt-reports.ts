@@ -4,8 +4,10 @@
 // unacknowledged one. The broker may learn late that a transaction has acknowledged the records before it.
 
 import { decodeDelivery, MAX_DELIVERED_RECORDS, type RecordDelivery } from '@tidemark/api';
+import { MAX_RETRY_DELAY_MS } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import type { AttemptReport, AttemptReportOutput } from '@tidemark/messages';
+import { MAX_JOB_ATTEMPTS } from '@tidemark/record';
 import { ATTEMPT_REPORT_BYTES } from '../client-memory.ts';
 import { invalidRequest } from '../invalid-request.ts';
 import type { DeliveryLedger } from './delivery-ledger.ts';
@@ -13,9 +15,8 @@ import { partitionIdKey } from './earlier-deliveries.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
 import type { ReadingClient } from './reading-client.ts';
 import type { RecordOutbox } from './record-outbox.ts';
-import { MAX_RETRY_DELAY_MS, type RetryNotes } from './retry-notes.ts';
+import type { RetryNotes } from './retry-notes.ts';
 
-const MAX_ATTEMPT = 100;
 /** The number of reports without a response. */
 const MAX_REPORTS = MAX_DELIVERED_RECORDS;
 
@@ -34,8 +35,8 @@ export function parseReport(report: AttemptReportOutput): Report {
   const id = decodeDelivery('attempt.delivery_id', report.deliveryId);
   if ('ranges' in id)
     throw invalidRequest('attempt.delivery_id is the ID of a message; use the ID of its first record');
-  if (attempt < 1 || attempt > MAX_ATTEMPT)
-    throw invalidRequest(`attempt.attempt is ${attempt}; use 1 to ${MAX_ATTEMPT}`);
+  if (attempt < 1 || attempt > MAX_JOB_ATTEMPTS)
+    throw invalidRequest(`attempt.attempt is ${attempt}; use 1 to ${MAX_JOB_ATTEMPTS}`);
   if (event === undefined)
     throw invalidRequest('attempt has no event; set begun, failed, postponed or timed_out');
   const delayMs = event === 'begun' ? 0 : report[event]!.delayMs;
@@ -108,11 +109,11 @@ export class AttemptReports {
     const { client, notes, onTimedOut } = this.#options;
     const { id, event, attempt, delayMs } = reports.at(-1)!;
     const used = event === 'postponed' ? attempt - 1 : attempt;
-    const retryAtMs = Math.ceil(client.clock.wallMs() + delayMs);
+    const wallMs = client.clock.wallMs();
     notes.change(
       ledger,
       (state) =>
-        event === 'begun' ? state.begin(id.offset, attempt) : state.end(id.offset, used, retryAtMs),
+        event === 'begun' ? state.begin(id.offset, attempt) : state.end(id.offset, used, wallMs, delayMs),
       (isStored) => this.#respond(reports, isStored),
     );
     if (event === 'timedOut') onTimedOut(ledger, delayMs);

@@ -370,13 +370,14 @@ export class GroupConsumer implements RecordSink {
 
   /** Unlike other warnings, this one is never dropped, because it is the only explanation of the loss. */
   #onPartitionTimeout(ledger: DeliveryLedger): void {
-    const { outbox, join } = this.#options;
+    const { client, outbox, join } = this.#options;
+    const wallMs = client.clock.wallMs();
     const offset = ledger.oldestUnacknowledgedOffset!;
     const text =
       `the consumer has acknowledged nothing of ${partitionKey(ledger.position)} for ${join.partitionTimeoutMs!} ms while it had offset ${offset}, ` +
       'so it loses that partition; raise join.partition_timeout_ms if a record takes longer';
     outbox.send({ warning: errorDetail('REQUEST_TIMED_OUT', text) }, text.length);
-    this.#notes?.change(ledger, (state) => state.end(offset, state.usedAttempts(offset) + 1, 0));
+    this.#notes?.change(ledger, (state) => state.end(offset, state.usedAttempts(offset) + 1, wallMs, 0));
     this.#timeOut(ledger, 0);
   }
 

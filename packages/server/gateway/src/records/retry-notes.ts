@@ -13,8 +13,6 @@ import type { CommittedPosition } from './group-offsets.ts';
 import type { PartitionFeed } from './partition-feed.ts';
 import type { ReadingClient } from './reading-client.ts';
 
-export const MAX_RETRY_DELAY_MS = 7 * 86_400_000;
-
 export interface RetryNotesOptions {
   readonly client: ReadingClient;
   /** The ID that all streams of the consumer share. */
@@ -224,7 +222,7 @@ export class RetryNotes {
     const retryAtMs = entry.state.retryAtMs(offset);
     if (retryAtMs === 0 || retryAtMs === entry.awaitedMs) return;
     entry.awaitedMs = retryAtMs;
-    const delayMs = Math.min(MAX_RETRY_DELAY_MS, Math.ceil(retryAtMs - client.clock.wallMs()));
+    const delayMs = entry.state.remainingDelayMs(offset, client.clock.wallMs());
     if (delayMs <= 0) return;
     entry.delay?.cancel();
     entry.delay = client.clock.setTimer(delayMs, () => {
