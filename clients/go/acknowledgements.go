@@ -1,6 +1,7 @@
 package tidemark
 
 import (
+	"slices"
 	"time"
 
 	pb "tidemark/v1"
@@ -80,4 +81,8 @@ func (a *acknowledgements) confirm(ids [][]byte) {
 	for _, id := range ids {
 		delete(a.unconfirmed, string(id))
 	}
+}
+
+func (a *acknowledgements) areConfirmed(ids [][]byte) bool {
+	return !slices.ContainsFunc(ids, func(id []byte) bool { return a.unconfirmed[string(id)] != nil })
 }

@@ -3,16 +3,12 @@
 package tidemark
 
 import (
-	"bufio"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
-	"os/exec"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,27 +18,16 @@ import (
 	pb "tidemark/v1"
 )
 
+// StartNode is [tidemarktest.StartNode], which this package cannot import. An external test sets it.
+var StartNode func(testing.TB) string
+
 func startBroker(t *testing.T) (address string) {
 	const cli = "../../packages/cli/dist/main.js"
 	if _, err := os.Stat(cli); err != nil || testing.Short() {
 		t.Skip("it needs `make build`, and no -short")
 	}
-	broker := exec.Command("node", cli, "dev", "--port", "0", "--kafka-port", "0")
-	output, _ := broker.StdoutPipe()
-	broker.Stderr = broker.Stdout
-	is(t, broker.Start(), nil)
-	t.Cleanup(func() {
-		broker.Process.Signal(os.Interrupt)
-		broker.Wait()
-	})
-	for lines := bufio.NewScanner(output); address == "" && lines.Scan(); {
-		t.Log(lines.Text())
-		// The address of gRPC is the first one that is no URL.
-		address = regexp.MustCompile(` 127\.0\.0\.1:\d+`).FindString(lines.Text())
-	}
-	equal(t, address != "", true)
-	go io.Copy(os.Stderr, output)
-	return address
+	t.Setenv("TIDEMARK_COMMAND", "node "+cli)
+	return StartNode(t)
 }
 
 func TestWithABroker(t *testing.T) {

@@ -2,6 +2,7 @@ package tidemark
 
 import (
 	"context"
+	"errors"
 	"math"
 	"math/rand/v2"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -22,6 +24,11 @@ const (
 	maxMessageBytes = math.MaxInt32
 	// HAProxy lets the calls beyond 100 on a connection wait without an error. Some room is left for probes.
 	maxCallsPerConnection = 90
+	// New connections try a host last for this long after it has stopped responding.
+	deadHostMemory = 30 * time.Second
+	// After a caller has given up, a connection has this long from the start of that call to show a sign of life.
+	// A connection that is still being opened gets more time, because its replacement would be no faster.
+	doubtPatience, openingPatience = 500 * time.Millisecond, 5 * time.Second
 )
 
 // brokers opens connections, and shares some of them among short calls.
@@ -34,13 +41,15 @@ type brokers struct {
 	dialOptions []grpc.DialOption
 	turn        atomic.Uint32
 	verified    atomic.Bool // A handshake has succeeded, so the client's TLS settings are right.
+	closing     sync.WaitGroup
 
-	mu     sync.Mutex
-	shared []*connection
+	mu        sync.Mutex
+	shared    []*connection
+	deadUntil map[string]time.Time // The keys are addresses.
 }
 
 func newBrokers(addresses string, o ClientOptions) (_ *brokers, err error) {
-	b := &brokers{dialOptions: []grpc.DialOption{
+	b := &brokers{deadUntil: map[string]time.Time{}, dialOptions: []grpc.DialOption{
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithUserAgent("tidemark-go"),
@@ -61,11 +70,31 @@ func newBrokers(addresses string, o ClientOptions) (_ *brokers, err error) {
 	return b, err
 }
 
-// open returns a new connection, which prefers the next address. It does not wait for the network.
-func (b *brokers) open() (_ *connection, err error) {
+// nextAddresses returns the addresses in the order in which a new connection tries them. It needs mu.
+func (b *brokers) nextAddresses() []resolver.Address {
+	first := b.turn.Add(1) % uint32(len(b.addresses))
+	var live, dead []resolver.Address
+	for _, address := range slices.Concat(b.addresses[first:], b.addresses[:first]) {
+		if time.Now().Before(b.deadUntil[address.Addr]) {
+			dead = append(dead, address)
+		} else {
+			live = append(live, address)
+		}
+	}
+	return append(live, dead...)
+}
+
+// open returns a connection for one stream. It does not wait for the network.
+func (b *brokers) open() (*connection, error) {
+	b.mu.Lock()
+	addresses := b.nextAddresses()
+	b.mu.Unlock()
+	return b.connect(addresses)
+}
+
+func (b *brokers) connect(addresses []resolver.Address) (_ *connection, err error) {
 	conn := &connection{brokers: b}
 	conn.sockets, conn.closeSockets = context.WithCancel(context.Background())
-	first := b.turn.Add(1) % uint32(len(b.addresses))
 	options := append(slices.Clone(b.dialOptions), grpc.WithTransportCredentials(watchedCredentials{b.credentials, conn}))
 	scheme := "dns"
 	if len(b.addresses) == 1 {
@@ -75,10 +104,10 @@ func (b *brokers) open() (_ *connection, err error) {
 	} else {
 		scheme = "list"
 		list := manual.NewBuilderWithScheme(scheme)
-		list.InitialState(resolver.State{Addresses: slices.Concat(b.addresses[first:], b.addresses[:first])})
+		list.InitialState(resolver.State{Addresses: addresses})
 		options = append(options, grpc.WithResolvers(list))
 	}
-	if conn.ClientConn, err = grpc.NewClient(scheme+":///"+b.addresses[first].Addr, options...); err != nil {
+	if conn.ClientConn, err = grpc.NewClient(scheme+":///"+addresses[0].Addr, options...); err != nil {
 		return nil, invalid("the client cannot connect: %w", err)
 	}
 	return conn, nil
@@ -88,13 +117,16 @@ func (b *brokers) open() (_ *connection, err error) {
 func (b *brokers) acquire() (*connection, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	for i := slices.IndexFunc(b.shared, (*connection).isDead); i >= 0; i = slices.IndexFunc(b.shared, (*connection).isDead) {
+		b.avoidHostOf(b.shared[i])
+	}
 	for _, conn := range b.shared {
 		if conn.calls < maxCallsPerConnection {
 			conn.calls++
 			return conn, nil
 		}
 	}
-	conn, err := b.open()
+	conn, err := b.connect(b.nextAddresses())
 	if err == nil {
 		conn.calls++
 		b.shared = append(b.shared, conn)
@@ -106,23 +138,59 @@ func (b *brokers) acquire() (*connection, error) {
 // broker that pushes back keeps its connection, because new ones would add to its load.
 func (b *brokers) release(conn *connection, outcome error) {
 	b.mu.Lock()
-	conn.calls--
-	if isOutage(outcome) || conn.rejection() != nil {
-		b.shared = slices.DeleteFunc(b.shared, func(each *connection) bool { return each == conn })
+	defer b.mu.Unlock()
+	if errors.Is(outcome, errSilence) {
+		b.avoidHostOf(conn)
+	} else if isOutage(outcome) || conn.rejection() != nil {
+		b.retire(func(each *connection) bool { return each == conn })
 	}
-	isUnused := conn.calls == 0 && !slices.Contains(b.shared, conn)
-	b.mu.Unlock()
-	if isUnused {
-		conn.close()
+	if conn.calls--; conn.calls == 0 && !slices.Contains(b.shared, conn) {
+		b.closing.Go(conn.close)
 	}
 }
 
+// doubt takes a call whose caller has given up before anything has arrived. Otherwise, callers with less
+// patience than the library would never leave a dead host.
+func (b *brokers) doubt(conn *connection, since silence) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if conn.doubted == nil || conn.doubted.receivedBytes < since.receivedBytes {
+		conn.doubted = &since
+	}
+	conn.probe()
+}
+
+// noteSilence lets the calls and the other streams benefit from a stream that has found its host dead.
+func (b *brokers) noteSilence(conn *connection) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.avoidHostOf(conn)
+}
+
+// avoidHostOf retires a connection that has stopped responding, and all others to its host. It needs mu.
+func (b *brokers) avoidHostOf(conn *connection) {
+	host := orZero(conn.host.Load())
+	if host != "" {
+		b.deadUntil[host] = time.Now().Add(deadHostMemory)
+	}
+	b.retire(func(each *connection) bool { return each == conn || host != "" && orZero(each.host.Load()) == host })
+}
+
+// retire gives some shared connections no further calls. The last running call closes each. It needs mu.
+func (b *brokers) retire(matches func(*connection) bool) {
+	b.shared = slices.DeleteFunc(b.shared, func(conn *connection) bool {
+		isRetired := matches(conn)
+		if isRetired && conn.calls == 0 {
+			b.closing.Go(conn.close)
+		}
+		return isRetired
+	})
+}
+
+// close runs after all calls have ended.
 func (b *brokers) close() {
 	b.mu.Lock()
-	shared := b.shared
-	b.shared = nil
-	b.mu.Unlock()
-	for _, conn := range shared {
-		conn.close()
-	}
+	defer b.mu.Unlock()
+	b.retire(func(*connection) bool { return true })
+	b.closing.Wait()
 }

@@ -5,6 +5,7 @@ package tidemark
 import (
 	"context"
 	"fmt"
+	"path"
 	"time"
 
 	"google.golang.org/grpc"
@@ -39,10 +40,24 @@ type call struct {
 	check func() error
 	// atMostOnce forbids the retry of an attempt that may have had an effect.
 	atMostOnce bool
+	// prepare can change the request before each attempt, and can be nil.
+	prepare func()
+	// retrying gets each failure that is followed by another attempt, and can be nil. mayHaveEffect means that
+	// the outcome of the attempt is unknown.
+	retrying func(failure error, mayHaveEffect bool)
+	// since names the first version of the brokers that has the method. It is empty for 0.1.0.
+	since string
 }
 
 func (c *Client) withSendTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, c.options.SendTimeout, errSendTimeout)
+}
+
+// invokeWithTimeout is invoke for an operation that consists of one call.
+func (c *Client) invokeWithTimeout(ctx context.Context, call call) error {
+	ctx, cancel := c.withSendTimeout(ctx)
+	defer cancel()
+	return c.invoke(ctx, call)
 }
 
 // invoke repeats a call until it succeeds, its error is final, or ctx ends.
@@ -50,8 +65,11 @@ func (c *Client) invoke(ctx context.Context, call call) error {
 	ctx, leave := c.calls.enter(ctx)
 	defer leave()
 	retrier := retrier{client: c, operation: call.method}
-	upload := time.Duration(proto.Size(call.request)) * uploadTimePerByte
 	for timeout := call.firstAttempt; sleep(ctx, retrier.delay); timeout = min(2*timeout, longAttempt) {
+		if call.prepare != nil {
+			call.prepare()
+		}
+		upload := time.Duration(proto.Size(call.request)) * uploadTimePerByte
 		// Only a retry waits for a slow upload, so that a frozen broker delays a large call no longer than others.
 		patience := callPatience + retrier.extraPatience() + upload*time.Duration(min(retrier.failures, 1))
 		var receiver peer.Peer
@@ -67,11 +85,16 @@ func (c *Client) invoke(ctx context.Context, call call) error {
 		if err != nil && ctx.Err() != nil {
 			break
 		}
-		if wasSent := receiver.Addr != nil; call.atMostOnce && wasSent && isOutage(err) {
+		mayHaveEffect := receiver.Addr != nil && isOutage(err)
+		switch {
+		case call.since != "" && isUnknownMethod(err):
+			return newError(codes.FailedPrecondition, "UNSUPPORTED_VERSION", "the broker does not know %s; upgrade it to version %s", path.Base(call.method), call.since)
+		case call.atMostOnce && mayHaveEffect:
 			return fmt.Errorf("%w (the call may have taken effect, so it was not repeated)", err)
-		}
-		if err == nil || !retrier.retries(err) {
+		case err == nil || !retrier.retries(err):
 			return err
+		case call.retrying != nil:
+			call.retrying(err, mayHaveEffect)
 		}
 	}
 	return retrier.interrupted(ctx)
@@ -87,12 +110,13 @@ func (c *Client) attempt(ctx context.Context, timeout, patience time.Duration, r
 	if err != nil {
 		return err
 	}
+	caller := ctx
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ctx, stopTimeout := context.WithTimeoutCause(ctx, timeout, errAttemptTimeout)
 	defer stopTimeout()
-	initial := conn.receivedBytes.Load()
-	seen := initial
+	began := conn.beginSilence()
+	seen := began.receivedBytes
 	stop := watch(patience, cancel, func() bool {
 		before := seen
 		if seen = conn.receivedBytes.Load(); seen == before {
@@ -103,9 +127,10 @@ func (c *Client) attempt(ctx context.Context, timeout, patience time.Duration, r
 	err = run(ctx, conn)
 	stop()
 	outcome := err
-	if err != nil && ctx.Err() == context.DeadlineExceeded && initial > 0 && conn.receivedBytes.Load() == initial {
-		// Otherwise, callers whose deadlines are shorter than the patience would never leave a dead host.
-		outcome = errAttemptTimeout
+	if err != nil && caller.Err() != nil {
+		if outcome = nil; conn.isSilent(began) {
+			c.brokers.doubt(conn, began)
+		}
 	}
 	c.brokers.release(conn, outcome)
 	return err

@@ -42,20 +42,50 @@ func TestSendIsRepeatedIfAProxyHidesAFrozenBroker(t *testing.T) {
 	})
 }
 
-func TestCallersWithShortDeadlinesLeaveAFrozenBroker(t *testing.T) {
+func TestImpatientCallersLeaveAFrozenBroker(t *testing.T) {
 	simulate(t, func(w *world) {
 		sent, first := w.send(), w.accept("ProduceRecords")
 		first.succeed(`receipts {}`)
 		is(w, next(w, sent), nil)
 		time.Sleep(time.Second)
 		first.host.isFrozen.Store(true)
-		ctx, cancel := context.WithTimeout(w.ctx, time.Second)
-		defer cancel()
-		is(w, errorOf(w.topic.Send(ctx, nil, nil)), context.DeadlineExceeded)
+		w.client.brokers.turn.Add(2) // It is the frozen broker's turn again, which would take 250 ms to skip.
+		for began := time.Now(); len(w.calls) == 0; within(w, began, 600*time.Millisecond) {
+			ctx, cancel := context.WithCancel(w.ctx)
+			time.AfterFunc(100*time.Millisecond, cancel)
+			is(w, errorOf(w.topic.Send(ctx, nil, nil)), context.Canceled)
+		}
+	})
+}
+
+func TestCallsLeaveAHostThatAStreamHasFoundDead(t *testing.T) {
+	simulate(t, func(w *world) {
+		sent, first := w.send(), w.accept("ProduceRecords")
+		first.succeed(`receipts {}`)
+		is(w, next(w, sent), nil)
+		w.client.brokers.turn.Add(2)
+		_, stream, _ := w.startConsumer(nil)
+		equal(w, stream.host == first.host, true)
+		first.host.isFrozen.Store(true)
+		w.accept("ConsumeRecords")
 		began := time.Now()
 		w.send()
 		w.accept("ProduceRecords")
-		within(w, began, time.Second)
+		within(w, began, 0)
+	})
+}
+
+func TestASlowTokenProviderServesImpatientCallers(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.connect(ClientOptions{Plaintext: true, TokenProvider: func(ctx context.Context) (string, error) {
+			sleep(ctx, 3*time.Second)
+			return "token", ctx.Err()
+		}})
+		for began := time.Now(); len(w.calls) == 0; within(w, began, 4*time.Second) {
+			ctx, cancel := context.WithTimeout(w.ctx, time.Second)
+			w.topic.Send(ctx, nil, nil)
+			cancel()
+		}
 	})
 }
 
@@ -105,26 +135,6 @@ func TestAStubRepeatsAWriteOnlyIfItWasNotStored(t *testing.T) {
 		slow.interrupt()
 		is(w, next(w, added), ErrUnavailable)
 		equal(w, len(w.calls), 0)
-	})
-}
-
-func TestAddIsRepeatedWithOrWithoutAnID(t *testing.T) {
-	simulate(t, func(w *world) {
-		began, added := time.Now(), background(func() error { return errorOf(w.queue.Add(w.ctx, 1, nil)) })
-		first := w.accept("AddJobs")
-		retryID := first.expect(``).(*pb.AddJobsRequest).Jobs[0].RetryId
-		equal(w, len(retryID), 26)
-		first.host.isFrozen.Store(true)
-		second := w.accept("AddJobs")
-		second.expect(`jobs {retry_id: "` + retryID + `"}`)
-		second.succeed(`results {id: "derived"}`)
-		is(w, next(w, added), nil)
-		within(w, began, 2700*time.Millisecond)
-
-		added = background(func() error { return errorOf(w.queue.Add(w.ctx, 1, &AddOptions{ID: "x"})) })
-		w.accept("AddJobs").interrupt()
-		w.accept("AddJobs").succeed(`results {id: "x"}`)
-		is(w, next(w, added), nil)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -23,7 +24,8 @@ type ClientOptions struct {
 	User, Password string
 	// Token is the token of an identity provider.
 	Token string
-	// TokenProvider returns a current token. It is called again each minute, and after a rejection.
+	// TokenProvider returns a current token. It is called again each minute, and after a rejection. While it
+	// fails, the client uses the last token that no broker has rejected, or retries as during an outage.
 	TokenProvider func(context.Context) (string, error)
 	// Plaintext sends the login without TLS, for example to a local proxy that encrypts the connection.
 	Plaintext bool
@@ -43,6 +45,8 @@ type ClientOptions struct {
 	ShutdownTimeout time.Duration
 	// Logger gets retries, the errors of handlers and the brokers' warnings. The default is [slog.Default].
 	Logger *slog.Logger
+	// Middleware wraps every write and every call of a handler. The first entry is the outermost.
+	Middleware []Middleware
 
 	// dial replaces the network in tests.
 	dial func(context.Context, string) (net.Conn, error)
@@ -50,11 +54,15 @@ type ClientOptions struct {
 
 // Client connects to the brokers of one cluster.
 type Client struct {
-	options ClientOptions
-	log     *slog.Logger
-	login   *login
-	brokers *brokers
-	writers transactionWriters
+	options  ClientOptions
+	log      *slog.Logger
+	login    *login
+	brokers  *brokers
+	writers  transactionWriters
+	adders   adders
+	gate     suspectGate
+	members  memberNames
+	monitors monitors
 
 	workers, producers, calls *scope
 }
@@ -70,7 +78,9 @@ func Connect(addresses string, options *ClientOptions) (*Client, error) {
 	}
 	o.SendTimeout = cmp.Or(o.SendTimeout, 2*time.Minute)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 30*time.Second)
-	login, err := newLogin(o)
+	o.Middleware = slices.Clone(o.Middleware)
+	calls := newScope()
+	login, err := newLogin(o, calls)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +90,7 @@ func Connect(addresses string, options *ClientOptions) (*Client, error) {
 	}
 	return &Client{
 		options: o, log: cmp.Or(o.Logger, slog.Default()), login: login, brokers: brokers,
-		writers: newTransactionWriters(o), workers: newScope(), producers: newScope(), calls: newScope(),
+		writers: newTransactionWriters(o), workers: newScope(), producers: newScope(), calls: calls,
 	}, nil
 }
 

@@ -2,13 +2,16 @@ package tidemark
 
 import (
 	"bytes"
-	"encoding/json"
 
 	"google.golang.org/grpc/codes"
 )
 
 // Codec converts the data of records and jobs. The zero value stores []byte unchanged, and all other types
-// as JSON, as the clients for Node and Python do.
+// as JSON, as the clients for Node and Python do. That JSON changes no value silently: NaN and invalid UTF-8 are
+// errors, and an interface gets an integer beyond 2^53-1 as an int64, a uint64 or a *big.Int.
+//
+// An error makes the record a dead letter at once, or the job dead. If its cause will pass, such as an outage of a
+// schema registry, return [RetryAfter] or [Postpone]. The record or job then waits, and uses no attempt.
 type Codec struct {
 	// Marshal returns new bytes for the data. Nil is a record without a value.
 	Marshal func(data any) ([]byte, error)
@@ -38,7 +41,7 @@ func decode[T any](codec Codec, value []byte, target *T) error {
 			*raw = value
 			return nil
 		}
-		unmarshal = json.Unmarshal
+		unmarshal = unmarshalJSON
 	}
 	if value == nil {
 		return nil
@@ -49,11 +52,10 @@ func decode[T any](codec Codec, value []byte, target *T) error {
 	return nil
 }
 
-// marshalJSON does not escape HTML, which would take six bytes for each angle bracket.
-func marshalJSON(data any) ([]byte, error) {
-	var buffer bytes.Buffer
-	encoder := json.NewEncoder(&buffer)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(data)
-	return bytes.TrimSuffix(buffer.Bytes(), []byte("\n")), err
+// conversionFailure returns the outcome of a handler whose input or output could not be converted.
+func conversionFailure(err error) error {
+	if delay, isTemporary := requestedDelay(err); isTemporary {
+		return postponeError{delay, err}
+	}
+	return Unrecoverable(err)
 }

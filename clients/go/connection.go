@@ -20,17 +20,43 @@ import (
 
 const watchInterval = 250 * time.Millisecond
 
+// errSilence is the cause within the error of a call or stream whose connection has stopped responding.
+var errSilence = errors.New("the broker has not responded")
+
 // A connection leads to one broker or proxy. It counts the bytes that arrive, which distinguishes a large
 // message on a slow link from a dead host.
 type connection struct {
 	*grpc.ClientConn
 	brokers       *brokers
-	calls         int // brokers.mu guards it.
+	calls         int // brokers.mu guards calls and doubted.
+	doubted       *silence
+	host          atomic.Pointer[string] // It is the address that has responded, or nil.
 	receivedBytes atomic.Int64
 	probing       atomic.Bool
 	tlsError      atomic.Pointer[Error]
 	sockets       context.Context // Its end closes them.
 	closeSockets  context.CancelFunc
+}
+
+// A silence begins with a call, and lasts for as long as its connection receives no further byte.
+type silence struct {
+	since         time.Time
+	receivedBytes int64
+}
+
+func (c *connection) beginSilence() silence { return silence{time.Now(), c.receivedBytes.Load()} }
+
+func (c *connection) isSilent(s silence) bool { return c.receivedBytes.Load() == s.receivedBytes }
+
+// isDead reports whether the connection has left a call and a probe without any response. It needs brokers.mu.
+func (c *connection) isDead() bool {
+	if c.doubted == nil || !c.isSilent(*c.doubted) {
+		return false
+	}
+	if c.doubted.receivedBytes == 0 {
+		return time.Since(c.doubted.since) >= openingPatience
+	}
+	return time.Since(c.doubted.since) >= doubtPatience
 }
 
 // close limits the wait for the last frames, which gRPC would try to write to a dead host for 5 s.
@@ -104,7 +130,7 @@ func watch(patience time.Duration, cancel context.CancelCauseFunc, isAlive func(
 		if silence < patience {
 			timer.Reset(watchInterval)
 		} else {
-			cancel(unavailable("the broker has not responded for %v", silence))
+			cancel(unavailable("%w for %v", errSilence, silence))
 		}
 	})
 	return func() {
@@ -128,7 +154,7 @@ func (w watchedCredentials) Clone() credentials.TransportCredentials {
 
 func (w watchedCredentials) ClientHandshake(ctx context.Context, name string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	context.AfterFunc(w.conn.sockets, func() { raw.Close() })
-	socket, info, err := w.TransportCredentials.ClientHandshake(ctx, name, countedSocket{raw, &w.conn.receivedBytes})
+	socket, info, err := w.TransportCredentials.ClientHandshake(ctx, name, countedSocket{raw, w.conn, &name})
 	switch {
 	case err == nil:
 		w.conn.brokers.verified.Store(true)
@@ -140,13 +166,18 @@ func (w watchedCredentials) ClientHandshake(ctx context.Context, name string, ra
 	return socket, info, err
 }
 
+// A countedSocket also notes the connection's host. gRPC can try several at once, but keeps reading from only one.
 type countedSocket struct {
 	net.Conn
-	receivedBytes *atomic.Int64
+	conn *connection
+	host *string
 }
 
 func (s countedSocket) Read(buffer []byte) (int, error) {
 	count, err := s.Conn.Read(buffer)
-	s.receivedBytes.Add(int64(count))
+	if count > 0 {
+		s.conn.receivedBytes.Add(int64(count))
+		s.conn.host.Store(s.host)
+	}
 	return count, err
 }

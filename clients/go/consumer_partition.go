@@ -3,6 +3,7 @@
 package tidemark
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -13,22 +14,49 @@ import (
 
 var errPartitionLost = errors.New("tidemark: the consumer has lost the record, which will be delivered again")
 
-// A partition outlasts its assignments, so that its handlers never overlap even if it is lost and comes back.
-type partition struct {
+type partitionID struct {
+	topic  string // It has the client's namespace.
 	number int32
-	begun  []*heldRecord // The running turn has taken these. They come before the queue.
-	queue  []*heldRecord
+}
+
+// A partition exists from its assignment to its revocation. A running turn keeps it longer, so that handlers do
+// not overlap if the partition is lost and comes back.
+type partition struct {
+	partitionID
+	begun []*heldRecord // The running turn has taken these. They come before the queue.
+	queue []*heldRecord
 	// isScheduled is true while the partition waits for a turn or has one.
 	isScheduled bool
 	cancelTurn  context.CancelCauseFunc
 	// isRecalled means that the broker wants back the records that have not begun.
 	isRecalled bool
+	isRevoked  bool
+	// report is the attempt that the running turn has reported, until a broker confirms it.
+	report *pb.AttemptReport
+	retry  retryState
+}
 
-	failedOffset int64
-	failures     int
-	// The records below suspectsEnd have failed together, and are processed one by one to find the cause.
-	suspectsEnd int64
-	backoff     *time.Timer // It is nil unless the partition waits for its next attempt.
+// retryState is what a consumer remembers about the failures of a partition. It ends with the assignment.
+type retryState struct {
+	// The record at offset has used this many attempts here.
+	offset       int64
+	usedAttempts int
+	// The records below isolateBelow have failed, alone or together, and so are processed one by one.
+	isolateBelow int64
+	backoff      *time.Timer // It is nil unless the partition waits for its next attempt.
+}
+
+// usedAttempts also works with a broker that does not count them, or whose count has reached its maximum.
+func (p *partition) usedAttempts(record *heldRecord) int {
+	if record.Offset == p.retry.offset {
+		return max(p.retry.usedAttempts, int(record.UsedAttempts))
+	}
+	return int(record.UsedAttempts)
+}
+
+// isIsolated reports whether a record must have a turn of its own, so that its outcome concerns no other record.
+func (p *partition) isIsolated(record *heldRecord) bool {
+	return record.Suspect || record.UsedAttempts > 0 || record.Offset < p.retry.isolateBelow
 }
 
 func (p *partition) loseFrom(offset int64) {
@@ -46,26 +74,68 @@ func (p *partition) lose(matches func(*heldRecord) bool) {
 }
 
 func (p *partition) forgetFailures() {
-	if p.backoff != nil {
-		p.backoff.Stop()
+	if p.retry.backoff != nil {
+		p.retry.backoff.Stop()
 	}
-	p.failures, p.suspectsEnd, p.backoff = 0, 0, nil
+	p.retry = retryState{}
 }
 
-func (c *consumer) partition(number int32) *partition {
-	p := c.partitions[number]
+// partition returns the state of a partition that the broker has assigned.
+func (c *consumer) partition(topic string, number int32) *partition {
+	id := partitionID{topic, number}
+	p := c.partitions[id]
 	if p == nil {
-		p = &partition{number: number}
-		c.partitions[number] = p
+		p = &partition{partitionID: id}
+		c.partitions[id] = p
 	}
+	p.isRevoked = false
 	return p
+}
+
+// assign takes new partitions. A stream that replaces another gets no revocations, so its first assignment ends
+// the state of all other partitions.
+func (c *consumer) assign(positions []*pb.RecordPosition) {
+	if !c.hasAssignment {
+		for _, p := range c.partitions {
+			p.isRevoked = true
+		}
+	}
+	for _, position := range positions {
+		p := c.partition(position.Topic, position.Partition)
+		if position.Offset > p.retry.offset && position.Offset >= p.retry.isolateBelow {
+			p.forgetFailures() // Another member has finished these records meanwhile.
+		}
+	}
+	c.hasAssignment = true
+	for _, p := range c.partitions {
+		c.dropIfRevoked(p)
+	}
+	c.updatePauses()
+}
+
+func (c *consumer) revoke(p *partition) {
+	p.isRevoked = true
+	p.loseFrom(0)
+	c.dropIfRevoked(p)
+}
+
+func (c *consumer) dropIfRevoked(p *partition) {
+	if p.isRevoked {
+		p.forgetFailures()
+		if !p.isScheduled {
+			delete(c.partitions, p.partitionID)
+		}
+	}
 }
 
 func (c *consumer) enqueue(received *pb.ReceivedRecords) {
 	count := len(received.Records)
 	message := &heldMessage{id: received.DeliveryId, count: count, processed: make([][]byte, 0, count)}
+	var p *partition
 	for _, record := range received.Records {
-		p := c.partition(record.Partition)
+		if p == nil || p.partitionID != (partitionID{record.Topic, record.Partition}) {
+			p = c.partition(record.Topic, record.Partition)
+		}
 		p.queue, p.isRecalled = append(p.queue, &heldRecord{ReceivedRecord: record, message: message}), false
 		c.schedule(p)
 	}
@@ -80,11 +150,11 @@ func (c *consumer) releaseQueue(p *partition) {
 }
 
 func (c *consumer) isPaused(p *partition) bool {
-	return p.backoff != nil || c.options.Pauser.isPaused(p.number)
+	return p.retry.backoff != nil || c.options.Pauser.isPaused(p.number)
 }
 
 func (c *consumer) canBegin(p *partition) bool {
-	return len(p.queue) > 0 && c.restart == nil && c.shutdown.isWorking() && !c.isPaused(p)
+	return len(p.queue) > 0 && c.restart == nil && c.shutdown.takesWork() && !c.isPaused(p)
 }
 
 func (c *consumer) schedule(p *partition) {
@@ -96,8 +166,9 @@ func (c *consumer) schedule(p *partition) {
 
 func (c *consumer) startTurns() {
 	for ; len(c.ready) > 0 && c.turns < c.options.Concurrency; c.ready = c.ready[1:] {
-		t := &turn{consumer: c, partition: c.ready[0]}
-		t.ctx, t.partition.cancelTurn = context.WithCancelCause(c.shutdown.handlers)
+		p := c.ready[0]
+		t := &turn{consumer: c, partition: p, handler: c.handlers[p.topic], isForSuspect: len(p.queue) > 0 && p.queue[0].Suspect}
+		t.ctx, p.cancelTurn = context.WithCancelCause(c.shutdown.handlers)
 		c.turns++
 		go t.run()
 	}
@@ -110,34 +181,37 @@ func (c *consumer) delay(p *partition, duration time.Duration) {
 	timer = time.AfterFunc(duration, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if p.backoff == timer {
-			p.backoff = nil
+		if p.retry.backoff == timer {
+			p.retry.backoff = nil
 			c.updatePauses()
 			c.changed.notify()
 		}
 	})
-	p.backoff = timer
+	p.retry.backoff = timer
 	c.updatePauses()
 }
 
 // updatePauses tells the broker which partitions are paused, and schedules the others.
 func (c *consumer) updatePauses() {
-	var paused []int32
+	var paused []partitionID
 	for _, p := range c.partitions {
 		if c.isPaused(p) {
-			paused = append(paused, p.number)
+			paused = append(paused, p.partitionID)
 		}
 		c.schedule(p)
 	}
-	if slices.Sort(paused); !slices.Equal(paused, c.paused) {
+	slices.SortFunc(paused, func(one, other partitionID) int {
+		return cmp.Or(cmp.Compare(one.topic, other.topic), cmp.Compare(one.number, other.number))
+	})
+	if !slices.Equal(paused, c.paused) {
 		c.paused = paused
 		c.send(&pb.ConsumeRecordsRequest{Kind: &pb.ConsumeRecordsRequest_Pause{Pause: &pb.ConsumerPartitions{Partitions: c.pausedPartitions()}}})
 	}
 }
 
 func (c *consumer) pausedPartitions() (partitions []*pb.ConsumerPartition) {
-	for _, number := range c.paused {
-		partitions = append(partitions, &pb.ConsumerPartition{Topic: c.topic, Partition: number})
+	for _, id := range c.paused {
+		partitions = append(partitions, &pb.ConsumerPartition{Topic: id.topic, Partition: id.number})
 	}
 	return partitions
 }

@@ -66,11 +66,11 @@ func (w *world) acceptConsumer(join string) *fakeCall {
 }
 
 // deliver sends records with names such as "1:5", which give their partitions, offsets, values and IDs.
-func (c *fakeCall) deliver(names string) {
+func (c *fakeCall) deliver(names string, fields ...string) {
 	records := ""
 	for _, name := range strings.Fields(names) {
 		partition, offset, _ := strings.Cut(name, ":")
-		records += fmt.Sprintf(`records {topic: "t" partition: %s offset: %s value: %q delivery_id: %[3]q}`, partition, offset, name)
+		records += fmt.Sprintf(`records {topic: "t" partition: %s offset: %s value: %q delivery_id: %[3]q %s}`, partition, offset, name, strings.Join(fields, " "))
 	}
 	c.respond(`records {delivery_id: "`+names+`"`, records, `}`)
 }
@@ -119,10 +119,10 @@ func TestARebalanceWaitsOnlyForTheRunningRecord(t *testing.T) {
 	simulate(t, func(w *world) {
 		handler, call, _ := w.startConsumer(nil)
 		call.deliver("1:0 1:1 1:2")
-		call.respond(`recalled {partitions {partition: 1}}`)
+		call.respond(`recalled {partitions {topic: "t" partition: 1}}`)
 		call.expect(`release {delivery_ids: "1:1"}`)
 		handler.expect(w, "1:0").finish(errors.New("no"))
-		call.expect(`pause {partitions {partition: 1}}`)
+		call.expect(`pause {partitions {topic: "t" partition: 1}}`)
 		call.expect(`release {delivery_ids: "1:0"}`)
 	})
 }
@@ -150,8 +150,8 @@ func TestAFailingRecordBacksOffAndBecomesADeadLetter(t *testing.T) {
 		call.deliver("1:7 1:8")
 		for _, failure := range []func() error{func() error { panic("no") }, func() error { runtime.Goexit(); return nil }} {
 			handler.expect(w, "1:7").outcome <- failure
-			call.expect(`pause {partitions {partition: 1}}`)
-			call.respond(`recalled {partitions {partition: 1}}`)
+			call.expect(`pause {partitions {topic: "t" partition: 1}}`)
+			call.respond(`recalled {partitions {topic: "t" partition: 1}}`)
 			call.expect(`release {delivery_ids: "1:7"}`)
 			call.expect(`pause {}`)
 			call.deliver("1:7 1:8")
@@ -176,9 +176,9 @@ func TestAPauseOutlastsTheStream(t *testing.T) {
 		var pauser Pauser
 		pauser.Pause()
 		handler, call, _ := w.startConsumer(&ProcessOptions{Pauser: &pauser})
-		call.respond(`assigned {positions {partition: 1} positions {partition: 2}}`)
+		call.respond(`assigned {positions {topic: "t" partition: 1} positions {topic: "t" partition: 2}}`)
 		call.deliver("1:0 2:0")
-		call.expect(`pause {partitions {partition: 1} partitions {partition: 2}}`)
+		call.expect(`pause {partitions {topic: "t" partition: 1} partitions {topic: "t" partition: 2}}`)
 		equal(w, len(handler), 0)
 		pauser.Resume(2)
 		handler.expect(w, "2:0")
@@ -217,7 +217,7 @@ func TestAnAttemptFailsAfterMaxProcessingTime(t *testing.T) {
 	simulate(t, func(w *world) {
 		_, call, _ := w.startConsumer(&ProcessOptions{MaxProcessingTime: time.Second})
 		call.deliver("1:0")
-		call.expect(`pause {partitions {partition: 1}}`)
+		call.expect(`pause {partitions {topic: "t" partition: 1}}`)
 	})
 }
 

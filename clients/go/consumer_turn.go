@@ -1,10 +1,20 @@
+// A turn calls the handler for consecutive records of one partition, on a goroutine of its own. It has four steps:
+//
+//  1. It passes the client's suspectGate.
+//  2. It takes records from the partition's queue and calls the handler, until a call fails or the turn is long
+//     enough. A plain consumer acknowledges each success. A transactional one collects the output.
+//  3. It commits that output, and then decides what happens to the records of a failed call (consumer_attempt.go).
+//  4. It returns the records that it has not finished to the queue, and frees its slot.
+//
+// If a handler ignores its time limit, the watchdog's goroutine runs steps 3 and 4 instead. So the fields of a turn
+// need no lock: one goroutine uses them at a time. The consumer and the partition need consumer.mu.
+
 package tidemark
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -18,76 +28,122 @@ const (
 	// from starving, and transactions small.
 	maxTurnTime  = 100 * time.Millisecond
 	maxTurnBytes = 1 << 20
-	maxBackoff   = time.Hour
 )
 
-// A turn calls the handler for consecutive records of one partition, on a goroutine of its own. The turn of a
-// transactional consumer ends with one commit. Records that it does not finish return to the partition's queue.
 type turn struct {
 	consumer  *consumer
 	partition *partition
-	ctx       context.Context // It ends when the results are of no use.
+	handler   recordHandler
+	// ctx ends when the turn's results are of no use, because it has lost its records or the shutdown is over.
+	ctx      context.Context
+	watchdog watchdog
 
-	current []*heldRecord // They belong to the last call of the handler.
-	attempt int
-	isLast  bool
-	err     error
+	// isForSuspect means that the first record may have crashed a process. isAlone means that no other turn runs.
+	isForSuspect, isAlone bool
+	leaveGate             func()
 
+	// These fields describe the last call of the handler. The turn makes no call after an isolated record.
+	current    []*heldRecord
+	attempt    int
+	isIsolated bool
+	failure    error
+
+	// A transactional turn has processed these records, and has not yet committed their output.
 	uncommitted []*heldRecord
 	output      transactionContent
 }
 
 func (t *turn) run() {
-	handler := t.consumer.handler
-	ctx, cancel := context.WithTimeout(t.ctx, maxTurnTime+t.consumer.options.MaxProcessingTime)
+	c := t.consumer
+	if t.isForSuspect {
+		t.leaveGate, t.isAlone = c.client.gate.take(c.shutdown.stopping)
+	} else {
+		t.leaveGate = c.client.gate.share(c.shutdown.stopping)
+	}
+	if t.leaveGate == nil || !t.take() || !t.beginAttempt() {
+		t.end()
+		return
+	}
+
+	// No call begins later than maxTurnTime after the first, so one deadline serves all calls of the turn.
+	limit := maxTurnTime + c.options.MaxProcessingTime
+	ctx, cancel := context.WithTimeoutCause(t.ctx, limit, errTimeLimit)
 	defer cancel()
-	defer t.end()
-	for began := time.Now(); time.Since(began) < maxTurnTime && t.output.sizeBytes < maxTurnBytes && t.take(); {
-		var tx *Transaction
-		if handler.isTransactional {
-			tx = &Transaction{}
-		}
-		t.err = errGoexit
-		t.err = guarded(func() error { return handler.handle(ctx, t.current, t.attempt, tx) })
-		t.err = cmp.Or(t.err, ctx.Err()) // A handler whose context has ended may have returned early.
-		var content transactionContent
-		if tx != nil {
-			content, t.err = tx.end(t.err)
-		}
-		switch {
-		case t.err != nil:
+	t.watchdog.start(c.shutdown.monitor, limit, func() {
+		t.failure = errAbandoned
+		t.end()
+	})
+	for began := time.Now(); t.watchdog.beginCall(); {
+		if !t.call(ctx, began) {
 			return
-		case tx != nil:
-			t.uncommitted = append(t.uncommitted, t.current...)
-			t.output.append(content)
-		default:
-			t.acknowledge()
 		}
 	}
+	t.end()
 }
 
-// take begins the records for the next call of the handler, if there may be one.
+// call runs the handler for the current records. It then takes the next ones and returns true, or ends the turn.
+// That happens in a deferred function, because a handler can also leave with runtime.Goexit.
+func (t *turn) call(ctx context.Context, began time.Time) (continues bool) {
+	var output transactionContent
+	err, records, attempt := errGoexit, t.current, t.attempt
+	defer func() {
+		if !t.watchdog.endCall() {
+			output.watching.report(errAbandoned)
+			t.consumer.resumeAfterAbandoned()
+			return
+		}
+		// A handler whose context has ended may have returned early, so its success does not count.
+		if t.failure = cmp.Or(err, context.Cause(ctx)); t.failure == nil {
+			t.succeed(output)
+			continues = !t.isIsolated && time.Since(began) < maxTurnTime && t.output.sizeBytes < maxTurnBytes && t.take()
+		} else {
+			output.watching.report(t.failure)
+		}
+		if !continues {
+			t.watchdog.stop()
+			t.end()
+		}
+	}()
+	output, err = t.consumer.client.callHandler(ctx,
+		func() *Incoming { return t.consumer.describe(records, attempt) },
+		func(ctx context.Context) (transactionContent, error) { return t.handler(ctx, records, attempt) })
+	return false
+}
+
+// take moves the records for the next call from the queue to the begun ones. It returns false if there are none.
 func (t *turn) take() bool {
 	c, p := t.consumer, t.partition
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if t.isLast || t.ctx.Err() != nil || !c.canBegin(p) {
+	if t.ctx.Err() != nil || !c.canBegin(p) {
 		return false
 	}
-	count, offset := min(len(p.queue), c.handler.maxRecords), p.queue[0].Offset
-	if offset < p.suspectsEnd {
-		count, t.isLast = 1, true
+	first, isFirstCall := p.queue[0], t.current == nil
+	isIsolated := p.isIsolated(first)
+	if first.Suspect != t.isForSuspect || isIsolated && !isFirstCall {
+		return false // The record needs another kind of turn.
 	}
-	if t.attempt = 1; offset == p.failedOffset {
-		t.attempt += p.failures
+	count := 1
+	for !isIsolated && count < min(len(p.queue), c.options.MaxRecords) && !p.isIsolated(p.queue[count]) {
+		count++
 	}
 	p.begun = append(p.begun, p.queue[:count]...)
-	t.current = p.begun[len(p.begun)-count:]
+	t.current, t.attempt, t.isIsolated = p.begun[len(p.begun)-count:], p.usedAttempts(first)+1, isIsolated
 	clear(p.queue[:count])
 	p.queue = p.queue[count:]
 	return true
 }
 
+func (t *turn) succeed(output transactionContent) {
+	if t.consumer.isTransactional {
+		t.uncommitted = append(t.uncommitted, t.current...)
+		t.output.append(output)
+	} else {
+		t.acknowledge()
+	}
+}
+
+// acknowledge finishes the current records of a plain consumer.
 func (t *turn) acknowledge() {
 	c, p := t.consumer, t.partition
 	c.mu.Lock()
@@ -101,17 +157,31 @@ func (t *turn) acknowledge() {
 		}
 	}
 	p.begun = p.begun[:0]
+	if t.isAlone {
+		// Until the broker has stored this, a crash by the next record would use an attempt of this one.
+		ids := c.flushAcknowledgements()
+		c.await(t.ctx, func() bool { return c.acknowledgements.areConfirmed(ids) })
+	}
 }
 
+// end runs steps 3 and 4.
 func (t *turn) end() {
-	err := t.settle()
+	err := t.commitOutput()
+	if err == nil && t.failure != nil && t.ctx.Err() == nil {
+		err = t.handleFailure()
+	}
+	if t.leaveGate != nil {
+		t.leaveGate()
+	}
+
 	c, p := t.consumer, t.partition
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case err == nil || t.ctx.Err() != nil:
-	case detailsOf(err).Code == codes.Aborted:
-		c.restart = unavailable("a transaction was aborted: %v", err)
+	case detailsOf(err).Code == codes.Aborted || c.client.login.canRenew(err):
+		// A new stream begins at the committed offsets, and so repeats the records without using an attempt.
+		c.restart = unavailable("the outcome of some records was not stored: %v", err)
 	default:
 		c.shutdown.begin(err)
 	}
@@ -124,45 +194,23 @@ func (t *turn) end() {
 	p.cancelTurn(nil)
 	p.begun, p.isScheduled = nil, false
 	c.turns--
+	c.dropIfRevoked(p)
 	c.schedule(p)
 	c.changed.notify()
 }
 
-// settle commits the successful records, and then deals with the failed ones. Its error concerns the consumer.
-func (t *turn) settle() error {
-	if len(t.uncommitted) > 0 {
-		if err := t.commit(t.uncommitted, t.output); blamesRecords(err) {
-			t.current, t.err = t.uncommitted, Unrecoverable(err)
-		} else if err != nil {
-			return err
-		}
-	}
-	if t.err == nil || t.ctx.Err() != nil {
+// commitOutput commits the successful records of a transactional turn. If a broker refuses their output, they
+// become the failed records. Its error concerns the consumer.
+func (t *turn) commitOutput() error {
+	if len(t.uncommitted) == 0 {
 		return nil
 	}
-	c := t.consumer
-	attributes := failureAttributes(t.err, "partition", t.partition.number, "offset", t.current[0].Offset, "attempt", t.attempt)
-	var postponed postponeError
-	switch {
-	case errors.As(t.err, &postponed):
-		t.whileOwned(func(p *partition) { c.delay(p, postponed.delay) })
-	case len(t.current) > 1:
-		c.log.Warn("tidemark: a batch has failed, and its records are processed one by one", attributes...)
-		t.whileOwned(func(p *partition) { p.suspectsEnd = t.current[len(t.current)-1].Offset + 1 })
-	case t.attempt < c.options.Attempts && !isUnrecoverable(t.err):
-		delay := t.backoff()
-		c.log.Warn("tidemark: a record has failed", append(attributes, "backoff", delay)...)
-		t.whileOwned(func(p *partition) {
-			p.failedOffset, p.failures = t.current[0].Offset, t.attempt
-			p.suspectsEnd = max(p.suspectsEnd, p.failedOffset+1)
-			c.delay(p, delay)
-		})
-	default:
-		c.log.Error("tidemark: a record has failed, and becomes a dead letter", attributes...)
-		if err := t.storeDeadLetter(); err != nil {
-			return fmt.Errorf("the dead letter for %s cannot be stored: %w", c.deadLetters.fullName, err)
-		}
+	err := t.commit(t.uncommitted, t.output)
+	t.output.watching.report(err)
+	if !blamesRecords(err) {
+		return err
 	}
+	t.current, t.failure = t.uncommitted, Unrecoverable(err)
 	return nil
 }
 
@@ -176,36 +224,15 @@ func blamesRecords(err error) bool {
 	return errors.Is(err, ErrInvalidRequest)
 }
 
-// whileOwned calls change under the lock, unless the turn has lost its records.
-func (t *turn) whileOwned(change func(*partition)) {
-	t.consumer.mu.Lock()
-	defer t.consumer.mu.Unlock()
-	if t.ctx.Err() == nil {
-		change(t.partition)
-	}
-}
-
-func (t *turn) backoff() time.Duration {
-	if chosen := (retryAfterError{}); errors.As(t.err, &chosen) {
-		return chosen.delay
-	}
-	delay := t.consumer.options.Backoff
-	for i := 1; i < t.attempt && delay < maxBackoff; i++ {
-		delay = min(2*delay, maxBackoff)
-	}
-	return delay
-}
-
 // commit finishes the oldest begun records. Once it has sent its request, it waits for the outcome even if the
-// partition is lost, because an abandoned transaction would block readers.
+// partition is lost, because a transaction that is left open would block readers.
 func (t *turn) commit(records []*heldRecord, output transactionContent) error {
 	c := t.consumer
-	var consumed *pb.ConsumedRecords
-	t.whileOwned(func(*partition) {
-		consumed = &pb.ConsumedRecords{ResumeToken: c.token, DeliveryIds: deliveryIDs(records)}
-	})
-	if consumed == nil {
-		return t.ctx.Err()
+	c.mu.Lock()
+	consumed, err := &pb.ConsumedRecords{ResumeToken: c.token, DeliveryIds: deliveryIDs(records)}, t.ctx.Err()
+	c.mu.Unlock()
+	if err != nil {
+		return err
 	}
 	request := &pb.CommitTransactionRequest{Identity: &pb.CommitTransactionRequest_Consumed{Consumed: consumed}}
 	if err := c.client.commit(c.shutdown.handlers, output, request); err != nil {

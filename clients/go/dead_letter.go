@@ -57,7 +57,7 @@ func deadLetters(record *pb.ReceivedRecord, group string, attempt int, failure e
 // refuses is replaced by a reference.
 func (t *turn) storeDeadLetter() error {
 	c := t.consumer
-	whole, reference := deadLetters(t.current[0].ReceivedRecord, c.group, t.attempt, t.err)
+	whole, reference := deadLetters(t.current[0].ReceivedRecord, c.group, t.attempt, t.failure)
 	err := t.finishWith(whole)
 	if errors.Is(err, ErrInvalidRequest) {
 		c.log.Error("tidemark: a dead letter was refused, so only the position of its record is stored", "error", err)
@@ -68,7 +68,7 @@ func (t *turn) storeDeadLetter() error {
 
 func (t *turn) finishWith(letter *pb.NewRecord) error {
 	c := t.consumer
-	if c.handler.isTransactional {
+	if c.isTransactional {
 		return t.commit(t.current, recordContent(c.deadLetters, nil, letter))
 	}
 	_, err := c.client.send(t.ctx, c.deadLetters, nil, pb.Acks_ACKS_ALL, letter)

@@ -105,6 +105,12 @@ func isOutage(err error) bool {
 	return errors.Is(err, ErrUnavailable) && detailsOf(err).Code != codes.ResourceExhausted
 }
 
+// isUnknownMethod tells a broker that lacks a method from a proxy that has no broker, and so responds with 404.
+func isUnknownMethod(err error) bool {
+	details := detailsOf(err)
+	return details.Code == codes.Unimplemented && !strings.Contains(details.Message, "HTTP status code")
+}
+
 // statusError converts the error of a gRPC call.
 func statusError(err error, trailer metadata.MD) *Error {
 	failure := status.Convert(err)
@@ -141,7 +147,7 @@ func itemError(item *pb.ItemError) error {
 		code = codes.NotFound
 	case strings.HasSuffix(item.Name, "AUTHORIZATION_FAILED"):
 		code = codes.PermissionDenied
-	case item.Retriable:
+	case item.Retriable, item.Name == "REQUEST_TIMED_OUT":
 		code = codes.Unavailable
 	}
 	return &Error{Name: item.Name, Message: item.Message, Code: code}

@@ -9,6 +9,9 @@ import (
 	"time"
 )
 
+// The brokers accept no longer delay before an attempt.
+const maxDelay = 7 * 24 * time.Hour
+
 // Unrecoverable marks the error of a handler for which another attempt cannot help. The record becomes a dead
 // letter at once, or the job is dead. It returns nil for nil.
 func Unrecoverable(err error) error {
@@ -23,11 +26,11 @@ func RetryAfter(delay time.Duration, err error) error {
 	if err == nil {
 		err = fmt.Errorf("retry after %v", delay)
 	}
-	return retryAfterError{err, max(delay, 0)}
+	return retryAfterError{err, min(max(delay, 0), maxDelay)}
 }
 
 // Postpone returns an error that repeats the job or record after a delay of up to 7 days. It uses no attempt.
-func Postpone(delay time.Duration) error { return postponeError{max(delay, 0)} }
+func Postpone(delay time.Duration) error { return postponeError{delay: min(max(delay, 0), maxDelay)} }
 
 type unrecoverableError struct{ error }
 
@@ -42,9 +45,29 @@ type retryAfterError struct {
 
 func (e retryAfterError) Unwrap() error { return e.error }
 
-type postponeError struct{ delay time.Duration }
+type postponeError struct {
+	delay time.Duration
+	cause error // It is the error of a codec, or nil if a handler has asked for the delay.
+}
 
-func (e postponeError) Error() string { return fmt.Sprintf("postponed by %v", e.delay) }
+func (e postponeError) Error() string {
+	if e.cause != nil {
+		return e.cause.Error()
+	}
+	return fmt.Sprintf("postponed by %v", e.delay)
+}
+
+func (e postponeError) Unwrap() error { return e.cause }
+
+// requestedDelay returns the delay of a [Postpone] or [RetryAfter] within err.
+func requestedDelay(err error) (_ time.Duration, isRequested bool) {
+	if postponed := (postponeError{}); errors.As(err, &postponed) {
+		return postponed.delay, true
+	}
+	chosen := retryAfterError{}
+	isRequested = errors.As(err, &chosen)
+	return chosen.delay, isRequested
+}
 
 type panicError struct {
 	value any

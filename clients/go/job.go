@@ -22,7 +22,6 @@ const (
 	maxFollowUps       = 10_000
 	maxFollowUpHeaders = 50_000
 	maxCompletionBytes = 15 << 20
-	maxJobDelay        = 7 * 24 * time.Hour
 )
 
 // Job is one attempt of a job.
@@ -41,7 +40,9 @@ type Job[T any] struct {
 	// Transaction takes jobs and records that are stored exactly once, when this attempt completes the job.
 	Transaction *Transaction
 
-	report *jobReport // It is nil in a job that an application's test has made.
+	// These fields are nil in a job that an application's test has made.
+	report *jobReport
+	queue  *Queue[T]
 }
 
 // Progress reports any JSON of up to 4 KiB. The latest value is sent five times per second, and can be lost.
@@ -98,56 +99,87 @@ func (r *jobReport) take() (report *pb.JobReport) {
 type WorkerOptions struct {
 	// Concurrency is the number of jobs that run at the same time, up to 1,000. The default is 1.
 	Concurrency int
-	// MaxProcessingTime fails an attempt, and ends the context of its handler. The default is an hour.
+	// MaxProcessingTime fails an attempt, and ends the context of its handler, unless the job has a Timeout
+	// of its own. A handler that has not returned a second later is abandoned: its outcome is ignored, and its
+	// slot is free again. The default is an hour.
 	MaxProcessingTime time.Duration
 }
 
 // Process runs a worker, which calls the handler for each job that it gets. The handler's value is the job's
 // result: nil, or JSON of up to 1 MiB. An error or a panic fails the attempt; see also [Unrecoverable],
-// [RetryAfter] and [Postpone]. A job is dead at once if its data or result cannot be converted.
+// [RetryAfter] and [Postpone]. A job is dead at once if its data or result cannot be converted; see [Codec].
 //
 // When ctx ends, Process lets the running handlers finish, stores their results, and returns nil. The context of
-// a handler has the values of ctx, but ends only if its job is cancelled, lost or timed out, or after
-// ShutdownTimeout. Process outlasts outages, and returns early only with a permanent error.
+// a handler has the values of ctx, but ends only if its job is cancelled, lost or timed out, after
+// ShutdownTimeout, or when an outage has lasted so long that another worker could get the job. Process outlasts
+// outages, and returns early only with a permanent error.
 func (q *Queue[T]) Process(ctx context.Context, handler func(context.Context, *Job[T]) (any, error), options *WorkerOptions) error {
 	o := orZero(options)
-	if o.Concurrency = cmp.Or(o.Concurrency, 1); o.Concurrency < 1 || o.Concurrency > 1000 {
-		return invalid("Concurrency is %d; use 1 to 1000", o.Concurrency)
+	o.Concurrency = cmp.Or(o.Concurrency, 1)
+	setUp := func(ctx context.Context) error {
+		if o.Concurrency < 1 || o.Concurrency > 1000 {
+			return invalid("Concurrency is %d; use 1 to 1000", o.Concurrency)
+		}
+		return q.ensure(ctx)
 	}
-	handle := func(ctx context.Context, delivered *pb.DeliveredJob, report *jobReport) (*pb.CompleteJob, error) {
-		tx := &Transaction{belongsToJob: true}
-		job := &Job[T]{
-			ID: delivered.Id, Key: delivered.Key, Name: delivered.Name, Revision: int(delivered.Revision),
-			Headers: headersOf(delivered.Headers), Topic: q.client.options.shortName(delivered.Topic),
-			Attempt: int(delivered.Attempt), LastAttempt: delivered.LastAttempt, Transaction: tx, report: report,
-		}
-		if err := decode(q.codec, delivered.Data, &job.Data); err != nil {
-			return nil, Unrecoverable(err)
-		}
-		result, err := handler(ctx, job)
-		content, err := tx.end(err)
-		if err != nil {
-			return nil, err
-		}
-		return completion(ctx, result, content)
+	handle := func(ctx context.Context, delivered *pb.DeliveredJob, report *jobReport) (*pb.CompleteJob, observers, error) {
+		return q.handle(ctx, handler, delivered, report)
 	}
-	err := q.client.runWorker(ctx, q.ensure, newWorker(q.client, q.fullName, o, handle).run)
+	err := q.client.runWorker(ctx, WorkerStatus{Queue: q.name}, setUp, newWorker(q.client, q.fullName, o, handle).run)
 	if errors.Is(err, ErrNotFound) {
 		q.exists.Store(false) // The broker would create it again without its options.
 	}
 	return err
 }
 
-func completion(ctx context.Context, result any, content transactionContent) (_ *pb.CompleteJob, err error) {
-	completed := &pb.CompleteJob{Jobs: content.jobs}
-	if result != nil {
-		if completed.Value, err = marshalJSON(result); err != nil {
-			return nil, Unrecoverable(invalid("the result cannot be serialized: %w", err))
+// handle runs one attempt. On success, the caller must report the outcome of the follow-ups to the observers.
+func (q *Queue[T]) handle(ctx context.Context, handler func(context.Context, *Job[T]) (any, error), delivered *pb.DeliveredJob, report *jobReport) (*pb.CompleteJob, observers, error) {
+	describe := func() *Incoming {
+		message := IncomingMessage{Key: delivered.Key, Headers: headersOf(delivered.Headers), JobID: delivered.Id}
+		return &Incoming{Source: q.name, IsJob: true, Attempt: int(delivered.Attempt), Messages: []IncomingMessage{message}}
+	}
+	var result []byte
+	content, err := q.client.callHandler(ctx, describe, func(ctx context.Context) (transactionContent, error) {
+		job := &Job[T]{
+			ID: delivered.Id, Key: delivered.Key, Name: delivered.Name, Revision: int(delivered.Revision),
+			Headers: headersOf(delivered.Headers), Topic: q.client.options.shortName(delivered.Topic),
+			Attempt: int(delivered.Attempt), LastAttempt: delivered.LastAttempt,
+			Transaction: &Transaction{ctx: ctx, belongsToJob: true}, report: report, queue: q,
 		}
+		if err := decode(q.codec, delivered.Data, &job.Data); err != nil {
+			return transactionContent{}, conversionFailure(err)
+		}
+		return job.Transaction.run(func() error {
+			value, err := handler(ctx, job)
+			if err == nil {
+				result, err = encodeResult(value)
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return nil, nil, err
 	}
-	if size := len(completed.Value); size > maxResultBytes {
-		return nil, Unrecoverable(invalid("the result has %d bytes, above the limit of %d; store it elsewhere", size, maxResultBytes))
+	completed, err := completion(ctx, result, content)
+	return completed, content.watching.unless(err), err
+}
+
+func encodeResult(value any) ([]byte, error) {
+	if value == nil {
+		return nil, nil
 	}
+	result, err := marshalJSON(value)
+	if err != nil {
+		return nil, conversionFailure(invalid("the result cannot be serialized: %w", err))
+	}
+	if len(result) > maxResultBytes {
+		return nil, Unrecoverable(invalid("the result has %d bytes, above the limit of %d; store it elsewhere", len(result), maxResultBytes))
+	}
+	return result, nil
+}
+
+func completion(ctx context.Context, result []byte, content transactionContent) (*pb.CompleteJob, error) {
+	completed := &pb.CompleteJob{Value: result, Jobs: content.jobs}
 	for _, write := range content.writes {
 		for _, record := range write.Records {
 			followUp := &pb.FollowUpRecord{Topic: write.Topic, Key: string(record.Key), Value: record.Value, Headers: record.Headers}
@@ -184,13 +216,13 @@ func jobResult(deliveryID []byte, completed *pb.CompleteJob, err error) *pb.JobR
 	case err == nil:
 		result.Outcome = &pb.JobResult_Completed{Completed: completed}
 	case errors.As(err, &postponed):
-		result.Outcome = &pb.JobResult_Released{Released: &pb.ReleaseJob{DelayMs: milliseconds(min(postponed.delay, maxJobDelay))}}
+		result.Outcome = &pb.JobResult_Released{Released: &pb.ReleaseJob{DelayMs: milliseconds(postponed.delay)}}
 	default:
 		failed := &pb.FailJob{Error: cutText(err.Error(), maxLineBytes), Stack: cutText(stackOf(err), maxStackBytes)}
 		if isUnrecoverable(err) {
 			failed.Retry = &pb.FailJob_Unrecoverable{Unrecoverable: true}
-		} else if chosen := (retryAfterError{}); errors.As(err, &chosen) {
-			failed.Retry = &pb.FailJob_DelayMs{DelayMs: milliseconds(min(chosen.delay, maxJobDelay))}
+		} else if delay, isChosen := requestedDelay(err); isChosen {
+			failed.Retry = &pb.FailJob_DelayMs{DelayMs: milliseconds(delay)}
 		}
 		result.Outcome = &pb.JobResult_Failed{Failed: failed}
 	}

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,7 +28,18 @@ type login struct {
 	headers  []string // Names alternate with values.
 	provider func(context.Context) (string, error)
 	token    atomic.Pointer[cachedToken]
-	fetching chan struct{} // It is full while the provider runs.
+	calls    *scope
+
+	mu    sync.Mutex
+	fetch *tokenFetch // It is nil unless the provider runs.
+}
+
+// A tokenFetch is one call of the provider. It belongs to no caller, because a slow provider would never finish
+// for callers with short deadlines.
+type tokenFetch struct {
+	done chan struct{}
+	text string
+	err  error
 }
 
 type cachedToken struct {
@@ -35,8 +47,8 @@ type cachedToken struct {
 	refreshAt time.Time
 }
 
-func newLogin(o ClientOptions) (*login, error) {
-	l := &login{provider: o.TokenProvider, fetching: make(chan struct{}, 1)}
+func newLogin(o ClientOptions, calls *scope) (*login, error) {
+	l := &login{provider: o.TokenProvider, calls: calls}
 	switch {
 	case (o.User == "") != (o.Password == ""):
 		return nil, invalid("only one of User and Password is set; set both")
@@ -50,7 +62,7 @@ func newLogin(o ClientOptions) (*login, error) {
 	if o.ClientID != "" {
 		l.headers = append(l.headers, "tidemark-client-id", o.ClientID)
 	}
-	if strings.ContainsFunc(strings.Join(l.headers, ""), func(r rune) bool { return r < ' ' || r > '~' }) {
+	if !isPrintable(strings.Join(l.headers, "")) {
 		return nil, invalid("ClientID or Token has a character that no header can carry; use printable ASCII")
 	}
 	return l, nil
@@ -73,32 +85,58 @@ func (l *login) attach(ctx context.Context) (context.Context, error) {
 	return metadata.NewOutgoingContext(ctx, headers), nil
 }
 
+// currentToken waits for the provider only if there is no token, or if this call has begun the refresh.
 func (l *login) currentToken(ctx context.Context) (string, error) {
-	if cached := l.token.Load(); cached != nil && (len(l.fetching) > 0 || time.Now().Before(cached.refreshAt)) {
+	l.mu.Lock()
+	cached, fetch := l.token.Load(), l.fetch
+	if cached != nil && (fetch != nil || time.Now().Before(cached.refreshAt)) {
+		l.mu.Unlock()
 		return cached.text, nil
 	}
-	select {
-	case l.fetching <- struct{}{}:
-		defer func() { <-l.fetching }()
-	case <-ctx.Done():
-		return "", ctx.Err()
+	if fetch == nil {
+		fetch = &tokenFetch{done: make(chan struct{})}
+		l.fetch = fetch
+		go l.refresh(context.WithoutCancel(ctx), fetch)
 	}
-	cached := l.token.Load()
-	if cached != nil && time.Now().Before(cached.refreshAt) {
-		return cached.text, nil
+	l.mu.Unlock()
+	if err := awaitClosed(ctx, fetch.done); err != nil {
+		return "", err
 	}
+	return fetch.text, fetch.err
+}
+
+func (l *login) refresh(ctx context.Context, fetch *tokenFetch) {
+	ctx, leave := l.calls.enter(ctx)
+	defer leave()
 	ctx, cancel := context.WithTimeout(ctx, tokenProviderTimeout)
 	defer cancel()
-	text, err := l.provider(ctx)
-	if err != nil {
-		if cached == nil {
-			return "", err
+	fetch.err = guarded(func() error {
+		text, err := l.provider(ctx)
+		if fetch.text = strings.TrimSpace(text); err == nil && (fetch.text == "" || !isPrintable(fetch.text)) {
+			return errors.New("the token is empty, or not printable ASCII")
 		}
-		text = cached.text // No broker has rejected it, so it bridges an outage of the identity provider.
+		return err
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if cached := l.token.Load(); fetch.err != nil && cached != nil {
+		// No broker has rejected this token, so it bridges an outage of the identity provider.
+		fetch.text, fetch.err = cached.text, nil
 	}
-	text = strings.TrimSpace(text)
-	l.token.Store(&cachedToken{text, time.Now().Add(tokenRefreshInterval)})
-	return text, nil
+	if fetch.err == nil {
+		l.token.Store(&cachedToken{fetch.text, time.Now().Add(tokenRefreshInterval)})
+	}
+	l.fetch = nil
+	close(fetch.done)
+}
+
+// canRenew reports whether err is a rejected login that the provider may replace with a valid one.
+func (l *login) canRenew(err error) bool {
+	return l.provider != nil && errors.Is(err, ErrAuthentication)
+}
+
+func isPrintable(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
 func transportCredentials(o ClientOptions) (credentials.TransportCredentials, error) {

@@ -3,12 +3,13 @@ package tidemark
 import "sync"
 
 // Pauser pauses partitions of the consumers that have it in their [ProcessOptions]. A consumer keeps a paused
-// partition, but begins none of its records. The zero value pauses nothing, and must not be copied after use.
+// partition, but begins none of its records. With [ProcessTopics], a number stands for that partition of each
+// topic. The zero value pauses nothing, and must not be copied after use.
 type Pauser struct {
 	mu          sync.Mutex
 	all         bool
 	byPartition map[int]bool // These entries override all.
-	changed     chan struct{}
+	changed     broadcast
 }
 
 // Pause pauses the partitions, or all of them if none is named. Running handlers continue.
@@ -28,10 +29,7 @@ func (p *Pauser) set(isPaused bool, partitions []int) {
 	for _, partition := range partitions {
 		p.byPartition[partition] = isPaused
 	}
-	if p.changed != nil {
-		close(p.changed)
-		p.changed = nil
-	}
+	p.changed.notify()
 }
 
 func (p *Pauser) isPaused(partition int32) bool {
@@ -46,8 +44,5 @@ func (p *Pauser) isPaused(partition int32) bool {
 func (p *Pauser) nextChange() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.changed == nil {
-		p.changed = make(chan struct{})
-	}
-	return p.changed
+	return p.changed.next()
 }

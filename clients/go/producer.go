@@ -26,10 +26,11 @@ type Producer[T any] struct {
 
 // Delivery is the future outcome of one record of a producer.
 type Delivery struct {
-	record  *pb.NewRecord
-	done    <-chan struct{}
-	receipt Receipt
-	err     error
+	record   *pb.NewRecord
+	watching observers
+	done     <-chan struct{}
+	receipt  Receipt
+	err      error
 }
 
 // Wait returns when the record is stored or has failed. The end of ctx does not withdraw the record.
@@ -92,11 +93,16 @@ func (t *Topic[T]) NewProducer(options *ProducerOptions) *Producer[T] {
 // it is not confirmed within SendTimeout.
 func (p *Producer[T]) Send(ctx context.Context, data T, options *SendOptions) (*Delivery, error) {
 	o := orZero(options)
-	record, err := p.topic.newRecord(data, o)
+	record, watching, err := p.topic.prepare(ctx, data, o)
 	if err != nil {
 		return nil, err
 	}
-	return p.buffer.add(ctx, record, o.partition())
+	delivery := &Delivery{record: record, watching: watching}
+	if err := p.buffer.add(ctx, delivery, o.partition()); err != nil {
+		watching.report(err)
+		return nil, err
+	}
+	return delivery, nil
 }
 
 // Flush waits for the records that were sent before it. It returns a [DeliveryError] if records have failed

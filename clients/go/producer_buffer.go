@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 	"time"
-
-	pb "tidemark/v1"
 )
 
 const (
@@ -42,10 +40,11 @@ func newProducerBuffer(limitBytes int) *producerBuffer {
 	return &producerBuffer{limitBytes: limitBytes, changed: newWakeup(), open: map[*batch]struct{}{}}
 }
 
-func (b *producerBuffer) add(ctx context.Context, record *pb.NewRecord, partition *int32) (*Delivery, error) {
+func (b *producerBuffer) add(ctx context.Context, delivery *Delivery, partition *int32) error {
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return err
 	}
+	record := delivery.record
 	size := entryOverheadBytes + len(record.Key) + len(record.Value)
 	for _, header := range record.Headers {
 		size += entryOverheadBytes + len(header.Key) + len(header.Value)
@@ -58,20 +57,20 @@ func (b *producerBuffer) add(ctx context.Context, record *pb.NewRecord, partitio
 		hasSpace := b.hasSpace
 		b.mu.Unlock()
 		if err := awaitClosed(ctx, hasSpace); err != nil {
-			return nil, err
+			return err
 		}
 		b.mu.Lock()
 	}
 	defer b.mu.Unlock()
 	if b.isClosed {
-		return nil, ErrClosed
+		return ErrClosed
 	}
 	batch := b.batchFor(partition, size)
-	delivery := &Delivery{record: record, done: batch.done}
+	delivery.done = batch.done
 	batch.deliveries = append(batch.deliveries, delivery)
 	batch.sizeBytes += size
 	b.sizeBytes += size
-	return delivery, nil
+	return nil
 }
 
 func (b *producerBuffer) batchFor(partition *int32, size int) *batch {

@@ -277,6 +277,7 @@ func (s *producerSender) fail(writes *[]write, count int, err error) {
 
 func (s *producerSender) settle(batch *batch, delivery *Delivery, receipt Receipt, err error) {
 	delivery.record, delivery.receipt, delivery.err = nil, receipt, err
+	delivery.watching.report(err)
 	if batch.settled++; batch.settled < len(batch.deliveries) {
 		return
 	}

@@ -48,12 +48,15 @@ type ReadOptions struct {
 // after outages for as long as ctx lasts. A missing topic is not created.
 //
 // An error with a record means that its value cannot be decoded, and the loop may continue. An error without
-// a record, such as the end of ctx, is the last element.
+// a record, such as the end of ctx, is the last element. If the [Codec] asks for a delay, the loop waits.
 func (t *Topic[T]) Read(ctx context.Context, options *ReadOptions) iter.Seq2[*Record[T], error] {
 	o := orZero(options)
 	return func(yield func(*Record[T], error) bool) {
 		r := reader{topic: t.fullName, options: o, retrier: retrier{client: t.client, operation: "read " + t.name}}
-		r.yield = func(record *pb.ReceivedRecord) bool { return yield(t.recordOf(record, 0)) }
+		r.yield = func(received *pb.ReceivedRecord) bool {
+			record, err := t.decodeWhenPossible(ctx, received)
+			return yield(record, err) && record != nil
+		}
 		for err := r.attempt(ctx); err != nil; err = r.attempt(ctx) {
 			if ctx.Err() != nil {
 				err = r.retrier.interrupted(ctx)
@@ -63,6 +66,27 @@ func (t *Topic[T]) Read(ctx context.Context, options *ReadOptions) iter.Seq2[*Re
 			yield(nil, err)
 			return
 		}
+	}
+}
+
+// decodeWhenPossible waits for as long as the codec asks for delays. It returns no record if that wait is ended.
+func (t *Topic[T]) decodeWhenPossible(ctx context.Context, received *pb.ReceivedRecord) (*Record[T], error) {
+	for {
+		record, err := t.recordOf(received, 0)
+		if err == nil {
+			return record, nil
+		}
+		delay, isTemporary := requestedDelay(err)
+		if !isTemporary {
+			return record, err
+		}
+		t.client.log.Warn("tidemark: a record is postponed", "topic", t.fullName, "delay", delay, "error", err)
+		waiting, leave := t.client.calls.enter(ctx)
+		if !sleep(waiting, delay) {
+			defer leave()
+			return nil, (&retrier{last: err}).interrupted(waiting)
+		}
+		leave()
 	}
 }
 

@@ -2,6 +2,7 @@ package tidemark
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -23,18 +24,31 @@ type Record[T any] struct {
 	// Value holds the stored bytes. It is nil for a record without a value (a tombstone). A handler must not
 	// change these bytes, also as Data of the type []byte, because its next attempt and the dead letter use them.
 	Value []byte
+	// IsTombstone means that the record has no value. JSON's null is a value, although it also leaves Data zero.
+	IsTombstone bool
 	// Key is empty for a record without a key.
-	Key       string
+	Key string
+	// Headers leaves out Tidemark's own headers, whose keys begin with "tidemark.".
 	Headers   Headers
 	Topic     string
 	Partition int
 	Offset    int64
 	Timestamp time.Time
-	// Attempt counts this consumer's attempts to process the record, from 1. It is 0 in [Topic.Read].
+	// Attempt counts the group's attempts to process the record, from 1. It is 0 in [Topic.Read].
 	Attempt int
+
+	storedHeaders []*pb.Header
 }
 
-// Header is a header of a record or job.
+// AllHeaders returns the stored headers, including Tidemark's own.
+func (r *Record[T]) AllHeaders() (headers Headers) {
+	for _, header := range r.storedHeaders {
+		headers = append(headers, Header{header.Key, header.Value})
+	}
+	return headers
+}
+
+// Header is a header of a record or job. A nil Value is null, which differs from an empty one.
 type Header struct {
 	Key   string
 	Value []byte
@@ -51,6 +65,12 @@ func (h Headers) Get(key string) string {
 		}
 	}
 	return ""
+}
+
+// Set replaces all headers with the key by one with the value. It does not change other copies of the list.
+func (h *Headers) Set(key, value string) {
+	others := slices.DeleteFunc(slices.Clone(*h), func(header Header) bool { return header.Key == key })
+	*h = append(others, Header{key, []byte(value)})
 }
 
 // toProto leaves out Tidemark's headers for jobs, because the list may come from another record or job. That
@@ -74,9 +94,12 @@ func (h Headers) toProto(routingKey string) (headers []*pb.Header, _ error) {
 	return headers, nil
 }
 
+// headersOf leaves out Tidemark's own headers, so that a forwarded record does not inherit an ID or a delay.
 func headersOf(received []*pb.Header) (headers Headers) {
 	for _, header := range received {
-		headers = append(headers, Header{header.Key, header.Value})
+		if !strings.HasPrefix(header.Key, "tidemark.") {
+			headers = append(headers, Header{header.Key, header.Value})
+		}
 	}
 	return headers
 }
@@ -95,7 +118,8 @@ type SendOptions struct {
 	At    time.Time
 	// Timestamp replaces the broker's time in the record.
 	Timestamp time.Time
-	// Tombstone stores the record without a value, which deletes its key from a compacted topic.
+	// Tombstone stores the record without a value, which deletes its key from a compacted topic. The data
+	// is ignored. Otherwise, nil is stored as JSON's null, except that a nil []byte is a tombstone too.
 	Tombstone bool
 	// ID is only for [Topic.Send], and has up to 256 bytes. The record is dropped if one with the same key and
 	// ID was stored within the topic's record.id.window.ms (2 minutes). The default is a random ID.
@@ -123,6 +147,15 @@ func (o SendOptions) partition() *int32 {
 	return &partition
 }
 
+// prepare passes a record through the middleware, and converts it. Unless it fails, the caller must report the
+// record's outcome to the observers.
+func (t *Topic[T]) prepare(ctx context.Context, data T, o SendOptions) (record *pb.NewRecord, watching observers, err error) {
+	if o.Headers, watching, err = t.client.beforeSend(ctx, Outgoing{Destination: t.name, Key: o.Key, Headers: o.Headers}); err == nil {
+		record, err = t.newRecord(data, o)
+	}
+	return record, watching.unless(err), err
+}
+
 func (t *Topic[T]) newRecord(data T, o SendOptions) (record *pb.NewRecord, err error) {
 	if o.ID != "" {
 		return nil, invalid("ID is only for Topic.Send; producers and transactions store each record once without it")
@@ -147,7 +180,7 @@ func (t *Topic[T]) newRecord(data T, o SendOptions) (record *pb.NewRecord, err e
 		record.Schedule = &pb.NewRecord_DeliverAtMs{DeliverAtMs: o.At.UnixMilli()}
 	}
 	if !o.Tombstone {
-		record.Value, err = encode(t.codec, data)
+		record.Value, err = t.Encode(data)
 	}
 	return record, err
 }
@@ -158,6 +191,7 @@ func (t *Topic[T]) recordOf(received *pb.ReceivedRecord, attempt int) (*Record[T
 		Value: received.Value, Key: string(received.Key), Headers: headersOf(received.Headers),
 		Topic: t.name, Partition: int(received.Partition), Offset: received.Offset,
 		Timestamp: time.UnixMilli(received.TimestampMs), Attempt: attempt,
+		IsTombstone: received.Value == nil, storedHeaders: received.Headers,
 	}
 	return record, decode(t.codec, received.Value, &record.Data)
 }

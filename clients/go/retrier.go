@@ -16,16 +16,23 @@ type retrier struct {
 	delay      time.Duration // The next attempt waits for this time.
 	last       error
 	loginFails bool
+	// hasLoggedIn is set by a worker that a broker has accepted. Its provider may return an expired token for a
+	// while, so it never gives up on such a login.
+	hasLoggedIn bool
 }
 
 // retries records a failure, and reports whether another attempt can succeed.
 func (r *retrier) retries(err error) bool {
 	switch {
-	case errors.Is(err, ErrAuthentication) && !r.loginFails:
+	case errors.Is(err, ErrUnavailable):
+	case errors.Is(err, ErrAuthentication):
 		// A login can expire, so only the second rejection is final.
-		r.loginFails = true
 		r.client.login.token.Store(nil)
-	case !errors.Is(err, ErrUnavailable):
+		if r.loginFails && !(r.hasLoggedIn && r.client.login.canRenew(err)) {
+			return false
+		}
+		r.loginFails = true
+	default:
 		return false
 	}
 	// The backoff stays below a second, because a consumer keeps its partitions for only a few.
@@ -40,7 +47,9 @@ func (r *retrier) retries(err error) bool {
 }
 
 // reset records progress, after which a failure counts as the first one.
-func (r *retrier) reset() { *r = retrier{client: r.client, operation: r.operation} }
+func (r *retrier) reset() {
+	*r = retrier{client: r.client, operation: r.operation, hasLoggedIn: r.hasLoggedIn}
+}
 
 // extraPatience grows with the failures, so that a slow name server or handshake cannot fail all attempts.
 func (r *retrier) extraPatience() time.Duration {

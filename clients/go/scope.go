@@ -54,3 +54,21 @@ func (w wakeup) notify() {
 	default:
 	}
 }
+
+// A broadcast wakes all goroutines that wait for a change of some state. The mutex of that state guards it.
+type broadcast struct{ channel chan struct{} }
+
+// next returns a channel that the next notification closes.
+func (b *broadcast) next() <-chan struct{} {
+	if b.channel == nil {
+		b.channel = make(chan struct{})
+	}
+	return b.channel
+}
+
+func (b *broadcast) notify() {
+	if b.channel != nil {
+		close(b.channel)
+		b.channel = nil
+	}
+}

@@ -26,8 +26,11 @@ const (
 
 // A shutdown tracks the phase of a consumer or worker, and the error that it will return.
 type shutdown struct {
-	phase phase
-	err   error
+	phase   phase
+	err     error
+	monitor *monitor
+	// stopping is closed when the phase working ends.
+	stopping chan struct{}
 	// requested and timeout are for the owner's loop, which then calls begin and expire.
 	requested <-chan struct{}
 	timeout   <-chan time.Time
@@ -38,34 +41,40 @@ type shutdown struct {
 }
 
 // runWorker runs a consumer or worker until ctx ends or the client is closed.
-func (c *Client) runWorker(ctx context.Context, setUp func(context.Context) error, run func(*shutdown)) error {
+func (c *Client) runWorker(ctx context.Context, identity WorkerStatus, setUp func(context.Context) error, run func(*shutdown)) error {
 	ctx, leave := c.workers.enter(ctx)
 	defer leave()
 	if context.Cause(ctx) == ErrClosed {
 		return ErrClosed
 	}
-	if err := setUp(ctx); ctx.Err() != nil {
-		return nil
-	} else if err != nil {
-		return err
+	s := &shutdown{
+		monitor: c.monitors.add(identity), stopping: make(chan struct{}),
+		requested: ctx.Done(), drainTimeout: c.options.ShutdownTimeout,
 	}
-	s := &shutdown{requested: ctx.Done(), drainTimeout: c.options.ShutdownTimeout}
 	s.handlers, s.cancelHandlers = context.WithCancelCause(context.WithoutCancel(ctx))
 	defer s.cancelHandlers(nil)
-	if run(s); s.err != nil {
-		// A go statement would drop the error.
-		c.log.Error("tidemark: a consumer or worker has stopped", "error", s.err)
+	if err := setUp(ctx); ctx.Err() == nil {
+		if s.err = err; err == nil {
+			run(s)
+		}
 	}
+	if s.err == nil {
+		s.monitor.enter(WorkerStopped, nil)
+		return nil
+	}
+	s.monitor.enter(WorkerFailed, s.err)
+	// A go statement would drop the error.
+	c.log.Error("tidemark: "+identity.name()+" has stopped", "error", s.err)
 	return s.err
 }
 
-// isWorking notices the request to stop before the owner's loop does.
-func (s *shutdown) isWorking() bool {
+// takesWork reports whether a handler may begin. It notices the request to stop before the owner's loop does.
+func (s *shutdown) takesWork() bool {
 	select {
 	case <-s.requested:
 		return false
 	default:
-		return s.phase == working
+		return s.phase == working && !s.monitor.hasTooManyAbandoned()
 	}
 }
 
@@ -73,6 +82,8 @@ func (s *shutdown) begin(err error) {
 	s.err = cmp.Or(s.err, err)
 	if s.phase == working {
 		s.phase, s.requested, s.timeout = draining, nil, time.After(s.drainTimeout)
+		s.monitor.enter(WorkerStopping, err)
+		close(s.stopping)
 	}
 }
 

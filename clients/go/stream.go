@@ -2,6 +2,7 @@ package tidemark
 
 import (
 	"context"
+	"errors"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -96,8 +97,8 @@ func (s *stream[Request, Response]) abort() {
 	}
 }
 
-func (s *stream[Request, Response]) run(ctx context.Context, client *Client, method string, extraPatience time.Duration) error {
-	ctx, err := client.login.attach(ctx)
+func (s *stream[Request, Response]) run(ctx context.Context, client *Client, method string, extraPatience time.Duration) (err error) {
+	ctx, err = client.login.attach(ctx)
 	if err != nil {
 		return err
 	}
@@ -105,7 +106,11 @@ func (s *stream[Request, Response]) run(ctx context.Context, client *Client, met
 	if err != nil {
 		return err
 	}
-	defer conn.close()
+	defer func() {
+		if conn.close(); errors.Is(err, errSilence) {
+			client.brokers.noteSilence(conn)
+		}
+	}()
 	stop := watch(callPatience+extraPatience, s.cancel, func() bool { return false })
 	call, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	stop()

@@ -33,9 +33,7 @@ func (c *Client) RecordService() pb.RecordServiceClient {
 type stubChannel struct{ client *Client }
 
 func (s stubChannel) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
-	ctx, cancel := s.client.withSendTimeout(ctx)
-	defer cancel()
-	return s.client.invoke(ctx, call{
+	return s.client.invokeWithTimeout(ctx, call{
 		method: method, request: request.(proto.Message), response: response.(proto.Message),
 		firstAttempt: longAttempt, options: options, atMostOnce: !onlyReads(method),
 	})

@@ -76,6 +76,9 @@ func NewTopic[T any](client *Client, name string, options *TopicOptions) *Topic[
 // Name returns the topic's name, without the client's namespace.
 func (t *Topic[T]) Name() string { return t.name }
 
+// Encode returns the value that the topic's codec would store for the data, or nil for a tombstone.
+func (t *Topic[T]) Encode(data T) ([]byte, error) { return encode(t.codec, data) }
+
 // Create creates the topic now, unless it exists. An existing topic keeps its partitions and settings.
 func (t *Topic[T]) Create(ctx context.Context) error {
 	ctx, cancel := t.client.withSendTimeout(ctx)
@@ -122,14 +125,16 @@ func (t *Topic[T]) Send(ctx context.Context, data T, options *SendOptions) (Rece
 	o := orZero(options)
 	id := o.ID
 	o.ID = ""
-	record, err := t.newRecord(data, o)
+	record, watching, err := t.prepare(ctx, data, o)
 	if err != nil {
 		return Receipt{}, err
 	}
 	record.Id = id
 	ctx, cancel := t.client.withSendTimeout(ctx)
 	defer cancel()
-	return t.client.send(ctx, t.declaration, o.partition(), acks, record)
+	receipt, err := t.client.send(ctx, t.declaration, o.partition(), acks, record)
+	watching.report(err)
+	return receipt, err
 }
 
 func (c *Client) send(ctx context.Context, topic *declaration, partition *int32, acks pb.Acks, record *pb.NewRecord) (Receipt, error) {
@@ -141,19 +146,16 @@ func (c *Client) send(ctx context.Context, topic *declaration, partition *int32,
 	err := withDeclared(ctx, func() error {
 		return c.invoke(ctx, call{
 			method: pb.RecordService_ProduceRecords_FullMethodName, firstAttempt: shortAttempt,
-			request: request, response: response, check: func() error { return onlyItemError(response.Receipts) },
+			request: request, response: response, check: func() error {
+				if count := len(response.Receipts); count != 1 {
+					return unavailable("the response has %d receipts instead of 1", count)
+				}
+				return itemError(response.Receipts[0].Error)
+			},
 		})
 	}, topic)
 	if err != nil {
 		return Receipt{}, err
 	}
 	return receiptOf(response.Receipts[0]), nil
-}
-
-// onlyItemError checks the response to a request with one record or job.
-func onlyItemError[Item interface{ GetError() *pb.ItemError }](items []Item) error {
-	if len(items) != 1 {
-		return unavailable("the response has %d results instead of 1", len(items))
-	}
-	return itemError(items[0].GetError())
 }

@@ -1,8 +1,10 @@
 package tidemark
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"regexp"
 	"slices"
 	"sync"
@@ -21,10 +23,13 @@ const (
 	maxTransactionWriters = 16
 )
 
+var errDiscarded = errors.New("tidemark: the transaction was not committed")
+
 // Transaction collects writes that are stored together or not at all. [Topic.SendIn] and [Queue.AddIn] add to
 // it. It ends when the function that has received it returns. The broker setting socket.request.max.bytes limits
 // its size, and that of a job holds up to 15 MiB.
 type Transaction struct {
+	ctx          context.Context // The middleware of its writes gets it.
 	belongsToJob bool
 
 	mu       sync.Mutex
@@ -38,6 +43,7 @@ type transactionContent struct {
 	jobs      []*pb.FollowUpJob
 	targets   []*declaration
 	sizeBytes int
+	watching  observers
 }
 
 func recordContent(topic *declaration, partition *int32, record *pb.NewRecord) transactionContent {
@@ -59,58 +65,73 @@ func (c *transactionContent) append(other transactionContent) {
 		}
 	}
 	c.jobs = append(c.jobs, other.jobs...)
+	c.watching = append(c.watching, other.watching...)
 	c.sizeBytes += other.sizeBytes
 }
+
+// context also works for the zero value, which an application's test can pass to its handler.
+func (tx *Transaction) context() context.Context { return cmp.Or(tx.ctx, context.Background()) }
 
 // add takes a write, or the error with which building it has failed.
 func (tx *Transaction) add(content transactionContent, err error) error {
 	tx.mu.Lock()
-	defer tx.mu.Unlock()
-	switch {
-	case tx.hasEnded:
-		return invalid("the transaction has ended; add to it before its function returns")
-	case tx.err != nil:
-	case err != nil:
-		tx.err = err
-	default:
+	if tx.hasEnded {
+		err = invalid("the transaction has ended; add to it before its function returns")
+	} else if tx.err = cmp.Or(tx.err, err); tx.err != nil {
+		err = tx.err
+	} else {
 		tx.content.append(content)
 	}
-	return tx.err
+	tx.mu.Unlock()
+	content.watching.unless(err)
+	return err
 }
 
-// end returns what to commit, given the error of the application's function.
-func (tx *Transaction) end(err error) (transactionContent, error) {
-	tx.mu.Lock()
-	defer tx.mu.Unlock()
-	tx.hasEnded = true
-	if tx.err != nil {
-		err = Unrecoverable(tx.err)
-	}
-	if err != nil {
-		return transactionContent{}, err
-	}
-	return tx.content, nil
+// run calls the application's function, and returns what to commit. The caller must report the outcome of the
+// commit to the content's observers.
+func (tx *Transaction) run(work func() error) (content transactionContent, err error) {
+	defer func() {
+		tx.mu.Lock()
+		tx.hasEnded = true
+		tx.mu.Unlock()
+		if tx.err != nil {
+			err = conversionFailure(tx.err)
+		}
+		if tx.content.watching.unless(err); err == nil {
+			content = tx.content
+		}
+	}()
+	err = errDiscarded // This value remains if work panics.
+	return content, work()
 }
 
 // SendIn adds a record to a transaction, without waiting for a broker. After an error, the whole transaction
 // fails. The transaction of a job accepts no Partition, Delay, At or Timestamp, and only keys in UTF-8.
 func (t *Topic[T]) SendIn(tx *Transaction, data T, options *SendOptions) error {
 	o := orZero(options)
-	record, err := t.newRecord(data, o)
+	record, watching, err := t.prepare(tx.context(), data, o)
 	if err == nil && tx.belongsToJob && (o.Partition != nil || record.Schedule != nil || record.TimestampMs != nil || !utf8.ValidString(o.Key)) {
 		err = invalid("the transaction of a job accepts no Partition, Delay, At, Timestamp or binary Key; remove that option")
 	}
-	return tx.add(recordContent(t.declaration, o.partition(), record), err)
+	content := recordContent(t.declaration, o.partition(), record)
+	content.watching = watching
+	return tx.add(content, err)
 }
 
 // Transaction calls work once, and then stores all records that it has added with [Topic.SendIn], or none if
 // it returns an error. After [ErrUnavailable] or the end of ctx, the transaction may or may not be committed.
 func (c *Client) Transaction(ctx context.Context, work func(*Transaction) error) error {
-	tx := &Transaction{}
-	content, err := tx.end(work(tx))
-	if err != nil || len(content.writes) == 0 {
-		return err
+	tx := &Transaction{ctx: ctx}
+	content, err := tx.run(func() error { return work(tx) })
+	if err == nil && len(content.writes) > 0 {
+		err = c.commitAsWriter(ctx, content)
+		content.watching.report(err)
 	}
+	return err
+}
+
+// commitAsWriter commits a transaction that acknowledges no records.
+func (c *Client) commitAsWriter(ctx context.Context, content transactionContent) error {
 	ctx, cancel := c.withSendTimeout(ctx)
 	defer cancel()
 	sequence, err := c.writers.acquire(ctx)

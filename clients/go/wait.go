@@ -2,7 +2,6 @@ package tidemark
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -35,8 +34,8 @@ func (e *JobFailedError) Error() string {
 	return fmt.Sprintf("job %s is dead (%s): %s", e.ID, e.Reason, e.LastError)
 }
 
-// Wait returns when a job or ctx has ended. It decodes the job's result as [json.Unmarshal] does, unless
-// result is nil. The error is a [JobFailedError] for a dead or cancelled job, and [ErrNotFound] for an unknown one.
+// Wait returns when a job or ctx has ended. It decodes the job's JSON into the value to which result points,
+// unless result is nil. The error is a [JobFailedError] for a dead or cancelled job, and [ErrNotFound] for an unknown one.
 func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
 	event, err := q.client.waitForJob(ctx, &pb.WaitForJobRequest{Queue: q.fullName, Id: id, Liveness: liveness(0)})
 	switch {
@@ -47,7 +46,7 @@ func (q *Queue[T]) Wait(ctx context.Context, id string, result any) error {
 	case result == nil || len(event.Result) == 0:
 		return nil
 	}
-	return json.Unmarshal(event.Result, result)
+	return unmarshalJSON(event.Result, result)
 }
 
 func (c *Client) waitForJob(ctx context.Context, request *pb.WaitForJobRequest) (event *pb.QueueJobEvent, _ error) {

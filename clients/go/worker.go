@@ -1,9 +1,11 @@
 package tidemark
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -15,17 +17,11 @@ const (
 	reportInterval = 200 * time.Millisecond
 	// Results share a request up to this size. A larger one travels alone.
 	maxUpdateBytes = 64 << 10
+	// Brokers of version 0.1.0 do not name their hold. With the default lock duration, it is a second above this.
+	assumedHold = 14 * time.Second
+	// No attempt lasts longer than this.
+	longestAttempt = math.MaxInt32 * time.Millisecond
 )
-
-type jobHandler func(context.Context, *pb.DeliveredJob, *jobReport) (*pb.CompleteJob, error)
-
-// A heldJob is running, or has a result that the broker has not confirmed.
-type heldJob struct {
-	id     string
-	cancel context.CancelCauseFunc
-	report jobReport
-	result *pb.JobResult // It is nil while the job runs.
-}
 
 // A worker runs the ProcessJobs streams of one queue. Its loop owns the state, and each handler has a goroutine.
 type worker struct {
@@ -34,8 +30,10 @@ type worker struct {
 	options  WorkerOptions
 	handle   jobHandler
 	log      *slog.Logger
-	finished chan *pb.JobResult
+	finished chan jobOutcome
 	reported wakeup
+	// returned tells the loop that an abandoned handler has returned.
+	returned wakeup
 	stopped  chan struct{}
 
 	shutdown *shutdown
@@ -48,27 +46,37 @@ type worker struct {
 	isHalfClosed bool
 	jobs         map[string]*heldJob // The keys are delivery IDs.
 	running      int
+	sentSlots    int32
+	// cutOff fires shortly before another worker could get the jobs, unless a broker sends something within hold.
+	cutOff *time.Timer
+	hold   time.Duration
+	// defaultLimit applies to the attempts of a job without a Timeout.
+	defaultLimit time.Duration
 }
 
 func newWorker(client *Client, queue string, o WorkerOptions, handle jobHandler) *worker {
 	return &worker{
 		client: client, queue: queue, options: o, handle: handle, log: client.log.With("queue", queue),
-		finished: make(chan *pb.JobResult, o.Concurrency), reported: newWakeup(), stopped: make(chan struct{}),
+		finished: make(chan jobOutcome, o.Concurrency), reported: newWakeup(), returned: newWakeup(), stopped: make(chan struct{}),
 		retrier: retrier{client: client, operation: "process " + queue}, jobs: map[string]*heldJob{},
 	}
 }
 
 func (w *worker) run(shutdown *shutdown) {
 	defer close(w.stopped)
-	w.shutdown = shutdown
+	w.shutdown, w.cutOff = shutdown, time.NewTimer(assumedHold)
+	defer w.cutOff.Stop()
 	w.open()
 	var reportsDue <-chan time.Time
 	for shutdown.phase != stopped {
 		select {
 		case response := <-w.stream.incoming():
 			w.receive(response)
-		case result := <-w.finished:
-			w.finish(result)
+		case outcome := <-w.finished:
+			w.finish(outcome)
+		case <-w.returned:
+		case <-w.cutOff.C:
+			w.stopCutOffJobs()
 		case <-w.reported:
 			if reportsDue == nil {
 				reportsDue = time.After(reportInterval)
@@ -78,10 +86,10 @@ func (w *worker) run(shutdown *shutdown) {
 			w.sendReports()
 		case <-shutdown.requested:
 			shutdown.begin(nil)
-			w.send(&pb.WorkerUpdate{Slots: w.slots()})
 		case <-shutdown.timeout:
 			shutdown.expire()
 		}
+		w.updateSlots()
 		shutdown.advance(w.running, w.stream != nil)
 		if w.isFinished() && !w.isHalfClosed {
 			// This releases the jobs without a result. Cancelling the call would cost each an attempt.
@@ -92,25 +100,35 @@ func (w *worker) run(shutdown *shutdown) {
 	if w.stream != nil {
 		w.stream.abort()
 	}
+	for _, job := range w.jobs {
+		job.watching.report(errLeaveTimeout)
+	}
 }
 
 func (w *worker) isFinished() bool {
 	return w.shutdown.phase == leaving && (w.isHalfClosed || len(w.jobs) == w.running)
 }
 
-func (w *worker) slots() *int32 {
-	if w.shutdown.phase != working {
-		return proto.Int32(0)
+func (w *worker) slots() int32 {
+	if !w.shutdown.takesWork() {
+		return 0
 	}
-	return proto.Int32(clamp32(w.options.Concurrency))
+	return clamp32(w.options.Concurrency)
+}
+
+func (w *worker) updateSlots() {
+	if slots := w.slots(); slots != w.sentSlots {
+		w.sentSlots = slots
+		w.send(&pb.WorkerUpdate{Slots: proto.Int32(slots)})
+	}
 }
 
 func (w *worker) open() {
 	w.streamNumber++
-	w.isStarted = false
+	w.isStarted, w.sentSlots = false, w.slots()
 	start := &pb.WorkerStart{
-		Queue: w.queue, Slots: w.slots(), MaxProcessingMs: milliseconds(w.options.MaxProcessingTime),
-		MaxMessageBytes: maxMessageBytes, Liveness: liveness(clientTimeout),
+		Queue: w.queue, Slots: proto.Int32(w.sentSlots), MaxProcessingMs: milliseconds(w.options.MaxProcessingTime),
+		MaxMessageBytes: maxMessageBytes, Liveness: liveness(clientTimeout), RequestHold: true,
 	}
 	var results []*pb.JobResult
 	if w.token != nil {
@@ -133,6 +151,7 @@ func (w *worker) recover(err error) {
 	switch {
 	case w.isFinished():
 	case w.retrier.retries(err):
+		w.shutdown.monitor.enter(WorkerReconnecting, err)
 		w.open()
 	default:
 		w.shutdown.abort(err)
@@ -147,7 +166,7 @@ func (w *worker) receive(response *pb.ProcessJobsResponse) {
 	}
 	switch kind := response.Kind.(type) {
 	case *pb.ProcessJobsResponse_Started:
-		w.token, w.isStarted = kind.Started.ResumeToken, true
+		w.begin(kind.Started)
 	case *pb.ProcessJobsResponse_Job:
 		w.start(kind.Job)
 	case *pb.ProcessJobsResponse_Confirmed:
@@ -159,6 +178,7 @@ func (w *worker) receive(response *pb.ProcessJobsResponse) {
 		if job := w.jobs[string(kind.Lost.DeliveryId)]; job != nil && job.result == nil {
 			w.log.Warn("tidemark: a running job was lost", "job", job.id, "reason", kind.Lost.Reason)
 			job.cancel(errors.New("tidemark: the job was lost: " + kind.Lost.Reason))
+			job.watchdog.expireSoon()
 		}
 	case *pb.ProcessJobsResponse_Warning:
 		logWarning(w.log, kind.Warning)
@@ -167,55 +187,48 @@ func (w *worker) receive(response *pb.ProcessJobsResponse) {
 			w.retrier.reset()
 		}
 	}
-}
-
-func (w *worker) start(delivered *pb.DeliveredJob) {
-	ctx, cancel := context.WithCancelCause(w.shutdown.handlers)
-	job := &heldJob{id: delivered.Id, cancel: cancel, report: jobReport{deliveryID: delivered.DeliveryId, changed: w.reported}}
-	w.jobs[string(delivered.DeliveryId)] = job
-	w.running++
-	if w.shutdown.isWorking() {
-		go w.runHandler(ctx, delivered, &job.report)
-	} else {
-		w.finish(jobResult(delivered.DeliveryId, nil, Postpone(0)))
+	// A resumed stream has taken over the locks only after `started`.
+	if w.isStarted {
+		w.cutOff.Reset(w.hold)
 	}
 }
 
-func (w *worker) runHandler(ctx context.Context, delivered *pb.DeliveredJob, report *jobReport) {
-	var completed *pb.CompleteJob
-	err := errGoexit
-	defer func() {
-		if ctx.Err() != nil {
-			err = Postpone(0) // The handler may have returned early, so its outcome does not count.
+func (w *worker) begin(started *pb.WorkerStarted) {
+	w.token, w.isStarted, w.retrier.hasLoggedIn = started.ResumeToken, true, true
+	w.hold, w.defaultLimit = time.Duration(started.HoldMs)*time.Millisecond, cmp.Or(w.options.MaxProcessingTime, time.Hour)
+	if started.HoldMs == 0 {
+		// Such a broker does not tell a job's own Timeout either, which can be longer than the worker's limit. So
+		// only its `lost` ends an attempt.
+		w.hold, w.defaultLimit = assumedHold, longestAttempt
+	}
+	w.shutdown.monitor.enter(WorkerRunning, nil)
+}
+
+// stopCutOffJobs tells the handlers by the worker's own clock, because the broker's `lost` cannot arrive.
+func (w *worker) stopCutOffJobs() {
+	for _, job := range w.jobs {
+		if job.result == nil {
+			w.log.Warn("tidemark: a running job is stopped", "job", job.id, "error", errCutOff)
+			job.cancel(errCutOff)
 		}
-		result := jobResult(delivered.DeliveryId, completed, err)
-		if result.GetFailed() != nil {
-			w.log.Warn("tidemark: a job has failed", failureAttributes(err, "job", delivered.Id, "attempt", delivered.Attempt)...)
-		}
-		select {
-		case w.finished <- result:
-		case <-w.stopped:
-		}
-	}()
-	err = guarded(func() (err error) {
-		completed, err = w.handle(ctx, delivered, report)
-		return err
-	})
+	}
 }
 
 // finish sends a result, together with the others that are ready.
-func (w *worker) finish(first *pb.JobResult) {
-	results := []*pb.JobResult{first}
+func (w *worker) finish(first jobOutcome) {
+	outcomes := []jobOutcome{first}
 	for range len(w.finished) {
-		results = append(results, <-w.finished)
+		outcomes = append(outcomes, <-w.finished)
 	}
-	for _, result := range results {
-		job := w.jobs[string(result.DeliveryId)]
+	results := make([]*pb.JobResult, len(outcomes))
+	for i, outcome := range outcomes {
+		job := w.jobs[string(outcome.result.DeliveryId)]
 		job.cancel(nil)
 		w.sendReport(job)
-		job.result = result
+		job.jobOutcome, results[i] = outcome, outcome.result
 		w.running--
 	}
+	w.updateSlots() // Otherwise, the result of an abandoned handler could bring a job beyond their limit.
 	w.sendResults(results)
 }
 
@@ -225,6 +238,11 @@ func (w *worker) confirm(confirmed *pb.ConfirmedResult) {
 		return
 	}
 	delete(w.jobs, string(confirmed.DeliveryId))
+	if confirmed.AlreadyEnded {
+		job.watching.report(errAlreadyEnded)
+	} else {
+		job.watching.report(itemError(confirmed.Error))
+	}
 	if confirmed.Error != nil {
 		w.log.Error("tidemark: the result of a job was rejected", "job", job.id, "error", itemError(confirmed.Error))
 	}

@@ -135,3 +135,37 @@ func TestAQueueIsDeclaredAgainAfterAWorkerHasSeenItsDeletion(t *testing.T) {
 		}
 	})
 }
+
+func TestACutOffWorkerStopsItsJobsWithinTheHold(t *testing.T) {
+	simulate(t, func(w *world) {
+		handler := make(steps, 2)
+		call, _ := w.startWorker(handler.handleJob)
+		call.respond(`started {resume_token: "token" hold_ms: 8000}`)
+		call.deliverJob("a")
+		running := handler.expect(w, "a")
+		time.Sleep(time.Minute)
+		call.respond(`heartbeat {}`)
+		heardAt := time.Now()
+		call.interrupt()
+		call = w.accept("ProcessJobs") // Its heartbeats do not count, because it has not started.
+		call.expect(`start {request_hold: true}`)
+		next(w, running.ctx.Done())
+		equal(w, time.Since(heardAt), 8*time.Second)
+		call.confirmResult("a", `released {}`)
+	})
+}
+
+func TestAStuckJobFreesItsSlotAtItsOwnTimeLimit(t *testing.T) {
+	simulate(t, func(w *world) {
+		handler := make(steps, 2)
+		call, _ := w.startWorker(func(_ context.Context, job *Job[int]) (any, error) { return handler.handleJob(w.ctx, job) })
+		call.respond(`started {hold_ms: 8000}`)
+		began := time.Now()
+		call.respond(`job {id: "a" delivery_id: "a" timeout_ms: 5000}`)
+		call.confirmResult("a", `failed {}`)
+		equal(w, time.Since(began), 5*time.Second+abandonGrace)
+		equal(w, w.client.Workers()[0].Abandoned, 1)
+		handler.expect(w, "a").finish(nil)
+		equal(w, []int{w.client.Workers()[0].Abandoned, len(call.requests)}, []int{0, 0})
+	})
+}
