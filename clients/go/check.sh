@@ -22,13 +22,15 @@ test_newest() {
   [ "${1:-}" = -race ] && cgo=1
   cp go.mod go.sum "$work" &&
     go get -modfile="$work/go.mod" "${newest[@]}" &&
-    CGO_ENABLED=$cgo go test -modfile="$work/go.mod" -mod=mod -vet=off -count=1 "${1:--short}" .
+    CGO_ENABLED=$cgo go test -modfile="$work/go.mod" -mod=mod -vet=off -count=1 "${1:--short}" ./...
 }
 
 check is_formatted
 check ./generate.sh --check
 check go vet ./...
-check go test -vet=off -count=1 .
+check go test -vet=off -count=1 ./...
+check go -C otel vet ./...
+check go -C otel test -vet=off -count=1 ./...
 check test_newest "$@"
 echo "$passed passed, $failed failed"
 [ "$failed" = 0 ]

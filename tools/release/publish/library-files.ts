@@ -14,7 +14,7 @@ export function writePythonPackage(output: string): void {
 }
 
 /**
- * Writes an archive of the Go module, renamed to `path`, to the folder `output`. Go downloads a module from
+ * Writes an archive of the Go module, renamed to `path`, and of its module `otel` to the folder `output`. Go downloads a module from
  * the repository that its path names, which only the owner knows. Rejects if the renamed module does not
  * compile.
  */
@@ -33,11 +33,21 @@ export async function writeGoModule(
     // Other strings begin in the same way, such as the names of the protos.
     const text = readFileSync(join(folder, file), 'utf8')
       .replace(GO_IMPORTS, (imports) => imports.replace(/"tidemark(?=["/])/g, `"${path}`))
-      .replace(/^go mod edit -replace .*/m, `go get ${path}@v${version}`);
+      .replace(/^go mod edit -replace tidemark=.*/m, `go get ${path}@v${version}`)
+      .replace(/^go mod edit -replace tidemark\/otel=.*/m, `go get ${path}/otel@v${version}`);
     writeFileSync(join(folder, file), text);
   }
   await go(folder, 'mod', 'edit', `-module=${path}`);
-  await go(folder, 'fmt', './...');
-  await go(folder, 'build', './...');
+  // Users' builds ignore the replacement, and download the library of the same version.
+  await go(
+    join(folder, 'otel'),
+    ...`mod edit -module=${path}/otel -droprequire=tidemark -dropreplace=tidemark`.split(' '),
+    `-require=${path}@v${version}`,
+    `-replace=${path}=../`,
+  );
+  for (const module of [folder, join(folder, 'otel')]) {
+    await go(module, 'fmt', './...');
+    await go(module, 'build', './...');
+  }
   execFileSync('tar', ['-czf', join(output, `${name}.tar.gz`), '-C', scratch, name]);
 }

@@ -77,6 +77,7 @@ describe('publishing', () => {
     await writeGoModule(path, version, join(folder, 'scratch'), folder);
     const packed = (file: string): string => run('tar', '-xzOf', `${name}.tar.gz`, `${name}/${file}`);
     expect(packed('go.mod')).to.contain(`module ${path}\n`);
+    expect(packed('otel/go.mod')).to.contain(`module ${path}/otel\n`).and.contain(`${path} v${version}\n`);
     expect(packed('README.md')).to.contain(`go get ${path}@`).and.contain(`"${path}"`);
     expect(packed('v1/records.pb.go')).to.equal(
       readFileSync(join(ROOT, 'clients/go/v1/records.pb.go'), 'utf8'),
