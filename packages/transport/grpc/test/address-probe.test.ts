@@ -3,7 +3,7 @@ import { createServer, type AddressInfo, type Server as NetServer, type Socket }
 import { createServer as createTlsServer } from 'node:tls';
 import { ChannelCredentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { nodeClock, probeAddress as probeWith } from '@tidemark/grpc';
+import { Channel, nodeClock, probeAddress as probeWith } from '@tidemark/grpc';
 import { selfSigned } from './self-signed.ts';
 
 /** No timeout expires unless a test passes its own clock, so a slow server is not taken for a silent one. */
@@ -181,6 +181,15 @@ describe('probeAddress', () => {
       expect(found.state).to.equal('mismatch');
       expect(found.cause).to.match(/^speaks neither gRPC nor HTTP/);
     }
+  });
+
+  it('ends when its channel is closed', async () => {
+    const clock = { ...nodeClock, setTimer: () => ({ cancel: () => undefined }) };
+    const mute = createServer((socket) =>
+      socket.on('error', () => undefined).once('data', () => channel.close()),
+    );
+    const channel = new Channel(await listen(mute), { clock });
+    expect(await channel.probe()).to.have.property('state', 'unreachable');
   });
 
   it('returns silent for a server that accepts connections but does not respond', async () => {

@@ -31,6 +31,8 @@ export interface ProbeOptions {
   readonly credentials?: ChannelCredentials | undefined;
   /** The clock for timeouts. Default: Node's. */
   readonly clock?: Clock | undefined;
+  /** Closes the probe's connections. The finding then means nothing. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Timeout for the TCP connection after the DNS lookup, in ms. Allows for one lost SYN. */
@@ -72,8 +74,8 @@ type Greeted = 'http2' | 'tls' | 'kafka' | 'silent' | 'closed' | 'other' | `HTTP
  * listening there. Never rejects.
  */
 export function probeAddress(address: string, options: ProbeOptions = {}): Promise<AddressFinding> {
-  const { credentials = grpcCredentials.createInsecure(), clock = nodeClock } = options;
-  return new Probe(address, clock).find(new WithoutIpServerName(credentials));
+  const { credentials = grpcCredentials.createInsecure(), clock = nodeClock, signal } = options;
+  return new Probe(address, clock, signal).find(new WithoutIpServerName(credentials));
 }
 
 const SILENT: AddressFinding = { state: 'silent', cause: 'accepts connections, but does not respond' };
@@ -90,8 +92,10 @@ const mismatch = (cause: string): AddressFinding => ({ state: 'mismatch', cause 
 class Probe {
   readonly #address: string;
   readonly #clock: Clock;
+  readonly #signal: AbortSignal | undefined;
 
-  constructor(address: string, clock: Clock) {
+  constructor(address: string, clock: Clock, signal: AbortSignal | undefined) {
+    this.#signal = signal;
     this.#address = address;
     this.#clock = clock;
   }
@@ -176,8 +180,10 @@ class Probe {
   /** Returns the open connection, or the reason why there is none. */
   #open(): Promise<Socket | AddressFinding> {
     const { host = '', port = 0 } = experimental.splitHostPort(this.#address) ?? {};
+    const signal = this.#signal;
+    if (signal?.aborted === true) return Promise.resolve({ state: 'unreachable', cause: 'was not probed' });
     return new Promise((resolve) => {
-      const socket = connect({ host, port });
+      const socket = connect({ host, port, signal });
       let timer: Timer | undefined;
       const failed = (cause: string): void => {
         timer?.cancel();

@@ -128,6 +128,8 @@ export class Channel {
   /** See `preconnect`. */
   #trialSocket: Socket | undefined;
   #closed = false;
+  /** Ends the running probes when the channel is closed. */
+  #probes: AbortController | undefined;
   #recreated = 0;
 
   constructor(address: string, options: ChannelOptions = {}) {
@@ -248,7 +250,8 @@ export class Channel {
    * Never rejects.
    */
   probe(): Promise<AddressFinding> {
-    return probeAddress(this.address, { credentials: this.#options.credentials, clock: this.#clock });
+    const { signal } = (this.#probes ??= new AbortController());
+    return probeAddress(this.address, { credentials: this.#options.credentials, clock: this.#clock, signal });
   }
 
   /** Cancels all calls. The next one opens a new connection. */
@@ -264,6 +267,7 @@ export class Channel {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#probes?.abort();
     this.#trialSocket?.destroy();
     this.#watchdog?.cancel();
     this.#drop();
