@@ -262,7 +262,7 @@ export const layers = {
     imports: ['core', 'config', 'record', 'async', 'net', 'client', 'operations', 'broker', 'launcher'],
     libraries: ['@peculiar/x509', 'commander', 'picocolors', 'reflect-metadata', 'yaml'],
   },
-  testing: { kind: 'edge', imports: ['launcher'], libraries: [] },
+  testing: { kind: 'edge', imports: ['client', 'launcher'], libraries: [] },
   simulation: {
     kind: 'dev',
     imports: [

@@ -95,7 +95,7 @@ function importRule(name) {
       message: `${name} may import only: ${imports.join(', ') || 'nothing'} (tools/build/layers.js).`,
     },
     {
-      regex: '^@tidemark/(?!client/(admin|internal)$)[^/]+/',
+      regex: '^@tidemark/(?!client/(admin|exact-json|internal|testing)$)[^/]+/',
       message: 'No deep imports: use an entry point of the package.',
     },
     { regex: '^(\\.\\./)+[^.]*/(src|dist)/', message: 'No imports across packages by path.' },

@@ -35,7 +35,7 @@ function readJson(file) {
 const exportAll = (files) => files.map((file) => `export * from ${JSON.stringify(file)};\n`).join('');
 
 /** Bundles the entries. Returns the workspace packages in the bundle. */
-async function bundle({ source, exports = {}, entries = {}, kind }, folder) {
+async function bundle({ source, exports = {}, entries = {}, kind, siblings = [] }, folder) {
   const isCommand = kind === 'command';
   const pathOf = (entry) => join(root, folderOf(source), entry);
   const library = join(folder, 'library.js');
@@ -54,7 +54,7 @@ async function bundle({ source, exports = {}, entries = {}, kind }, folder) {
     // Keep all dependencies outside the workspace external.
     plugins: [
       ...(isCommand ? [] : [{ name: 'checksums', setup: makeChecksumsOptional }]),
-      { name: 'dependencies', setup: keepDependencies },
+      { name: 'dependencies', setup: (plugin) => keepDependencies(plugin, siblings) },
     ],
     metafile: true,
     logLevel: 'warning',
@@ -95,25 +95,29 @@ function makeChecksumsOptional({ onResolve, onLoad }) {
   }));
 }
 
-function keepDependencies({ onResolve }) {
+/** A sibling stays external too, so that an application has one copy of its classes. */
+function keepDependencies({ onResolve }, siblings) {
+  const isBundled = (path) =>
+    path === '#pages' || (path.startsWith('@tidemark/') && !isOfSibling(path, siblings));
   onResolve({ filter: /^[^./]/ }, ({ path, kind }) =>
-    kind === 'entry-point' || path === '#pages' || path.startsWith('@tidemark/')
-      ? undefined
-      : { path, external: true },
+    kind === 'entry-point' || isBundled(path) ? undefined : { path, external: true },
   );
 }
+
+const isOfSibling = (path, siblings) => siblings.some((name) => `${path}/`.startsWith(`${name}/`));
 
 /**
  * Writes a single declaration file without references to the workspace. Returns whether it needs the types of
  * Node.js.
  */
-async function declarations({ source, exports }, folder) {
+async function declarations({ source, exports, siblings = [] }, folder) {
   const built = (entry) => join(root, folderOf(source), entry.replace(/^src(.*)\.ts$/, 'dist$1.d.ts'));
   const input = join(folder, 'library.d.ts');
   writeFileSync(input, exportAll(Object.values(exports).map(built)));
   const workspace = {
     name: 'workspace',
     resolveId: (id) => {
+      if (isOfSibling(id, siblings)) return false;
       const name = /^@tidemark\/([^/]+)$/.exec(id)?.[1];
       return name === undefined ? null : join(root, `${folderOf(name)}/dist/index.d.ts`);
     },
@@ -128,7 +132,9 @@ async function declarations({ source, exports }, folder) {
   rmSync(input);
   const { output } = await types.generate({ format: 'es' });
   const { code } = output[0];
-  if (/from '@tidemark\//.test(code)) throw new Error(`the types of ${source} refer to the workspace`);
+  const imported = [...code.matchAll(/from '(@tidemark\/[^']+)'/g)].map(([, path]) => path);
+  if (!imported.every((path) => isOfSibling(path, siblings)))
+    throw new Error(`the types of ${source} refer to the workspace`);
   const needsNode = /\bBuffer\b|\bNodeJS\b|from 'node:|from '@grpc/.test(code);
   writeFileSync(join(folder, 'library.d.cts'), needsNode ? `/// <reference types="node" />\n${code}` : code);
   return needsNode;

@@ -40,7 +40,7 @@ export const published = {
     source: 'client',
     description: 'Producer, consumer and admin client for Tidemark.',
     keywords: ['tidemark', 'log', 'streaming', 'kafka', 'producer', 'consumer', 'client'],
-    exports: { index: 'src/index.ts', admin: 'src/admin.ts' },
+    exports: { index: 'src/index.ts', admin: 'src/admin.ts', testing: 'src/testing.ts' },
     kind: 'library',
   },
   '@tidemark/testing': {
@@ -50,7 +50,7 @@ export const published = {
     exports: { index: 'src/index.ts' },
     entries: { 'guard-main': 'src/guard-main.ts' },
     kind: 'library',
-    siblings: ['tidemark'],
+    siblings: ['tidemark', '@tidemark/client'],
     imports: { '#guard': './dist/guard-main.cjs', '#tidemark': 'tidemark/command' },
   },
 };

@@ -8,7 +8,7 @@ const record: RecordView = {
   offset: 7,
   timestampMs: 0,
   key: Buffer.from('alice'),
-  value: Buffer.from('{"order":{"id":42,"state":"open"},"items":["a","b"]}'),
+  value: Buffer.from('{"order":{"id":42,"state":"open","ref":9007199254740993},"items":["a","b"]}'),
   headers: [
     { key: 'trace', value: Buffer.from('a') },
     { key: 'trace', value: Buffer.from('b=c') },
@@ -31,6 +31,8 @@ describe('record filter', () => {
     [['json.order.id=42'], true],
     [['json.order.state=open', 'key=alice'], true],
     [['json.order.state=open', 'key=bob'], false],
+    [['json.order.ref=9007199254740993'], true],
+    [['json.order.ref=9007199254740992'], false],
     [['json.items.1=b'], true],
     [['json.order.toString~function'], false],
   ];

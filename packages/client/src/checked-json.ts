@@ -88,7 +88,9 @@ function changeOf(given: unknown, value: unknown, mayBeMissing: boolean): string
   return `${/^[AEIO]/i.test(type) ? 'an' : 'a'} ${type}, which JSON would store as {}; ${remedy}`;
 }
 
-/** Unlike `instanceof`, the tag also identifies objects from another realm, such as a test runner's sandbox. */
+/**
+ * Unlike `instanceof`, the tag also identifies objects from another realm, such as a test runner's sandbox.
+ */
 const tagOf = (value: unknown): string => Object.prototype.toString.call(value).slice('[object '.length, -1);
 
 /**

@@ -1,7 +1,8 @@
 // JSON with exact integers. An integer literal beyond 2^53 - 1 is a BigInt, and a number of that size has an
 // exponent, so each comes back with its type. Node 20 has neither `JSON.rawJSON` nor a reviver's source text.
 //
-// This file is also an unpublished entry point, so that the command line can use it without loading the client.
+// This file is also an unpublished entry point, so that the command line can use it without loading the
+// client.
 import { randomUUID } from 'node:crypto';
 import { parse } from 'lossless-json';
 

@@ -39,7 +39,7 @@ export type { FoundJob, JobInfo } from './connect/job-info.ts';
 export type { JobEvent, JobFailure } from './jobs/job-events.ts';
 export type { CompletedJob } from './jobs/job-history.ts';
 export { HandlerError } from './jobs/job-waits.ts';
-export type { QueueJob } from './connect/queue-worker.ts';
+export type { QueueJob } from './connect/queue-job.ts';
 export type { AddOptions, CronOptions, ProcessOptions, QueueOptions } from './connect/queue-arguments.ts';
 export type { RecurringJob } from './connect/recurring-jobs.ts';
 export type { Queue } from './connect/queue.ts';

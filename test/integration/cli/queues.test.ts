@@ -90,11 +90,13 @@ describe('queues on the command line @extended', () => {
     try {
       const queue = tidemark.queue<number>('sums');
       const { id } = await queue.add(2);
-      queue.process(({ data }) => ({ sum: data + 1 }));
-      expect(await run(`queue wait sums ${id}`)).to.equal('{"sum":3}\n');
-      expect(await run(`queue find sums ${id}`)).to.match(/completed[^]*result: {"sum":3}/);
+      queue.process(({ data }) => ({ sum: BigInt(data) + 9007199254740991n }));
+      expect(await run(`queue wait sums ${id}`)).to.equal('{"sum":9007199254740993}\n');
+      expect(await run(`queue find sums ${id}`)).to.match(/completed[^]*result: {"sum":9007199254740993}/);
       expect(await run('queue jobs sums --state completed')).to.contain(id);
-      expect(await run(`queue events sums ${id}`)).to.contain('completed  {"sum":3}');
+      expect(await run(`queue events sums ${id}`)).to.contain('completed  {"sum":9007199254740993}');
+      for (const output of ['json', 'jsonl', 'yaml'])
+        expect(await run(`queue find sums ${id} -o ${output}`)).to.contain('9007199254740993');
       expect(await cli('queue wait sums other')).to.include({ code: 4 });
     } finally {
       await tidemark.close();

@@ -15,15 +15,15 @@ export const TOMBSTONE: unique symbol = Symbol.for('tidemark.tombstone');
 
 export interface FormatOptions<T> {
   /**
-   * Converts data to bytes. The default is `jsonSerializer`, which rejects data that JSON would change, such as
-   * a Buffer, NaN or a Map. If the serializer throws `Postpone` or `RetryAfter`, the call rejects with
+   * Converts data to bytes. The default is `jsonSerializer`, which rejects data that JSON would change, such
+   * as a Buffer, NaN or a Map. If the serializer throws `Postpone` or `RetryAfter`, the call rejects with
    * `Postpone`, so a handler that passes the error on uses no attempt.
    */
   readonly serializer?: Serializer<T> | undefined;
   /**
    * Converts bytes to data. The default parses JSON without checking the type. If the deserializer throws,
-   * the job or record becomes a dead letter at once, so you can also use it for validation. For a failure that
-   * passes, throw `Postpone` or `RetryAfter`: the job or record then waits, and uses no attempt.
+   * the job or record becomes a dead letter at once, so you can also use it for validation. For a failure
+   * that passes, throw `Postpone` or `RetryAfter`: the job or record then waits, and uses no attempt.
    */
   readonly deserializer?: Deserializer<T> | undefined;
 }
@@ -66,7 +66,9 @@ export class DataFormat<T> {
   }
 }
 
-/** The outage of a schema registry says nothing about a job or record, so `RetryAfter` uses no attempt here. */
+/**
+ * The outage of a schema registry says nothing about a job or record, so `RetryAfter` uses no attempt here.
+ */
 function postponement(thrown: unknown): Postpone | undefined {
   if (thrown instanceof RetryAfter) return new Postpone(thrown.delayMs, { cause: thrown });
   return thrown instanceof Postpone ? thrown : undefined;

@@ -7,7 +7,7 @@ import type { Flow } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
 import type { Tidemark } from './connect.ts';
 import type { FormatOptions } from './data-format.ts';
-import type { QueueJob } from './queue-worker.ts';
+import type { QueueJob } from './queue-job.ts';
 import type { ProcessOptions } from './queue-arguments.ts';
 import type { Queue } from './queue.ts';
 import type { RemoteAttempt, RemoteOptions, RemoteProcessing, ResumableJob } from './remote-worker.ts';

@@ -4,7 +4,7 @@ import { deferred } from '@tidemark/async';
 import { decodeUtf8, TidemarkError } from '@tidemark/core';
 import { recordHeaders } from '../producer/producer-record.ts';
 import { applicationHeaders, isTidemarkHeader, type ApplicationHeaders } from './application-headers.ts';
-import type { QueueJob } from './queue-worker.ts';
+import type { QueueJob } from './queue-job.ts';
 import { sendReceipt, type SendReceipt } from './send-receipt.ts';
 import type { TopicEvent } from './topic-event.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';

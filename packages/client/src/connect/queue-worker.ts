@@ -1,10 +1,6 @@
 // Implements `Queue.process` with a ShareConsumer.
 import { TidemarkError } from '@tidemark/core';
-import { JOB_TIMEOUT_GRACE_MS, jobIdOf, jobOptionsOf, type JobOptions } from '@tidemark/record';
-import type { ChildJob } from '../jobs/flow-types.ts';
-import type { FlowCalls } from '../jobs/flows.ts';
-import { jobTopic, type JobQueue } from '../jobs/job-topic.ts';
-import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import { JOB_TIMEOUT_GRACE_MS, jobOptionsOf } from '@tidemark/record';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { CoordinatorContact } from '../group/coordinator-contact.ts';
 import type { RemoteMember } from '../queue/remote-member.ts';
@@ -12,16 +8,15 @@ import type { ShareRecord, SuspendOptions } from '../queue/share-record.ts';
 import { ShareConsumer } from '../queue/share-consumer.ts';
 import { jobRequestOf, type JobRequest } from '../queue/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
-import { applicationHeaders, type ApplicationHeaders } from './application-headers.ts';
 import type { DataFormat } from './data-format.ts';
 import { droppedJobsError, namePredecessor } from './follow-up-jobs.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { CommitRejected } from './job-committer.ts';
 import { encodeResult, stackWithCauses } from './job-content.ts';
+import { QueueJob, type WorkerQueue } from './queue-job.ts';
 import {
   JobReleased,
-  toResumableJob,
   toResumedRecord,
   type RemoteOptions,
   type RemoteProcessing,
@@ -32,134 +27,7 @@ import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
 import type { BufferedWrite, TransactionBuffer } from './transaction-buffer.ts';
 
-/** What the jobs of a worker have in common. */
-type WorkerQueue = JobQueue & { readonly flows: () => FlowCalls };
 type LockedJob = ShareRecord<string, Uint8Array>;
-
-/**
- * What the handler of a queue receives. Its functions are bound, so a handler can destructure them or pass
- * them as callbacks.
- *
- * @example
- * tidemark.queue<{ url: string }>('webhooks').process(async (job) => {
- *   await fetch(job.data.url, { method: 'POST', signal: job.signal });
- * });
- */
-export class QueueJob<T> {
-  /** Tells a job from a `TopicEvent` in a middleware. */
-  readonly kind = 'job';
-  /** The `id` that `add` has resolved with. */
-  readonly id: string;
-  /**
-   * The `revision` option with which the job was added, or 0. To reuse the ID, add a job with a higher
-   * revision.
-   */
-  readonly revision: number;
-  /** The `name` option with which the job was added, or undefined. */
-  readonly name: string | undefined;
-  readonly data: T;
-  readonly key: string | undefined;
-  /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */
-  readonly topic: string;
-  /** The number of this attempt, starting at 1. */
-  readonly attempt: number;
-  /** Whether the job is dead if this attempt fails. */
-  readonly isLastAttempt: boolean;
-  /** The record of the job, with its partition, its offset and all its headers. */
-  readonly record: ConsumerRecord<string, Uint8Array>;
-  /** @internal */
-  readonly writer: JobAttempt;
-  readonly #queue: WorkerQueue;
-  readonly #job: LockedJob;
-  #headers: ApplicationHeaders | undefined;
-
-  /** @internal */
-  constructor(
-    queue: WorkerQueue,
-    job: LockedJob,
-    data: T,
-    options: JobOptions | undefined,
-    writer: JobAttempt,
-  ) {
-    const { headers, partition, offset, leaderEpoch } = job.record;
-    this.id = jobIdOf(headers, { topicId: job.locked.topicId, partition, offset, leaderEpoch });
-    this.revision = options?.revision ?? 0;
-    this.name = options?.name;
-    this.data = data;
-    this.key = job.record.key ?? undefined;
-    this.topic = jobTopic(queue, job.record.topic, job.record.headers);
-    this.attempt = job.deliveryCount;
-    this.isLastAttempt = job.deliveryCount >= (options?.attempts ?? job.locked.deliveryLimit);
-    this.record = job.record;
-    this.writer = writer;
-    this.#queue = queue;
-    this.#job = job;
-  }
-
-  /** @internal */
-  toResumable(startedAtMs: number, maxProcessingMs: number): ResumableJob {
-    return toResumableJob(this.#job, startedAtMs, maxProcessingMs);
-  }
-
-  /** The name of the queue, which is also the name of its share group. */
-  get group(): string {
-    return this.#queue.groupId;
-  }
-
-  /** The headers without Tidemark's own. They can be passed on as the option `headers`. */
-  get headers(): ApplicationHeaders {
-    return (this.#headers ??= applicationHeaders(this.record.headers));
-  }
-
-  /** The routing key with which the job was sent, or undefined. */
-  get routingKey(): string | undefined {
-    return this.record.routingKey;
-  }
-
-  /**
-   * Aborted when the handler should stop: the job was cancelled or timed out, its lock is about to be lost,
-   * or `close` has stopped waiting. The abort happens before another worker can get the job. A handler that
-   * uses the signal and returns after the abort does not complete the job.
-   */
-  get signal(): AbortSignal {
-    return this.#job.signal;
-  }
-
-  /**
-   * A transaction to pass to `Queue.add`, `Topic.send` and `addFlow`. When the handler returns, these writes
-   * are committed atomically with the completion of this job. They are dropped if the handler throws or has
-   * lost the job. So `read_committed` readers see them exactly once, even if the handler runs twice.
-   */
-  get transaction(): TransactionBuffer {
-    return this.writer.transaction;
-  }
-
-  /**
-   * Loads the children of this job with their results of type `R`, in the order given to `addFlow`. The list
-   * is empty for a job without children.
-   */
-  get children(): <R = unknown>() => Promise<ChildJob<R>[]> {
-    const { groupId, flows } = this.#queue;
-    return async <R>() => (await flows().requireChildren(groupId, this)) as ChildJob<R>[];
-  }
-
-  /**
-   * Reports the progress of this attempt, as any JSON value of up to 4 KiB. The latest value is sent up to 5
-   * times per second, and when the attempt ends. Calls after the end of the attempt have no effect. Throws
-   * INVALID_REQUEST for an invalid value.
-   */
-  get progress(): (progress: unknown) => void {
-    return (progress) => this.writer.progress(progress);
-  }
-
-  /**
-   * Adds a line to the log of this attempt, which keeps up to 1,000 lines and 128 KiB. A line is cut to 1,365
-   * characters.
-   */
-  get log(): (line: string) => void {
-    return (line) => this.writer.log(line);
-  }
-}
 
 export interface QueueWorkerOptions<T> {
   readonly queue: string;

@@ -45,8 +45,9 @@ import {
   type QueueRequestOptions,
 } from './queue-arguments.ts';
 import type { Declare, QueueDeclaration } from './queue-declaration.ts';
+import type { QueueJob } from './queue-job.ts';
 import { QueueResults, type WaitOptions } from './queue-results.ts';
-import { QueueWorker, type QueueJob, type QueueWorkerOptions } from './queue-worker.ts';
+import { QueueWorker, type QueueWorkerOptions } from './queue-worker.ts';
 import {
   listRecurringJobs,
   putRecurringJob,
@@ -149,9 +150,9 @@ export class Queue<T = unknown, R = unknown> {
 
   /**
    * Adds several jobs, each with its `data` and the options of `add`, and resolves with their results in the
-   * same order. If one job is invalid, none is added. Without the `transaction` option, the jobs are not stored
-   * atomically: the call rejects with the first error once each job is stored or has failed. Give the jobs IDs
-   * to make a retry safe.
+   * same order. If one job is invalid, none is added. Without the `transaction` option, the jobs are not
+   * stored atomically: the call rejects with the first error once each job is stored or has failed. Give the
+   * jobs IDs to make a retry safe.
    */
   addMany(jobs: Iterable<NewJob<T>>, options: AddManyOptions = {}): Promise<AddResult[]> {
     return addMany(this.#clients, jobs, options, (data, each) => this.toWrite(data, each));
@@ -210,14 +211,14 @@ export class Queue<T = unknown, R = unknown> {
    * INVALID_RECORD if `data` cannot be serialized. With a `key`, a run waits until the previous one has
    * ended.
    */
-  cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
-    return this.#clients.call(async () => {
-      requireString('the expression', expression, 'cron(name, expression, data, options)');
-      requireKnownProperties('cron', cronOptions, options);
-      const record = toJobRecord(this.name, this.#format, data, options);
-      const schedule = { name, expression, timeZone: options.timeZone };
-      return putRecurringJob(this.#clients, schedule, record, () => this.#ensureExists());
-    });
+  async cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
+    requireString('the expression', expression, 'cron(name, expression, data, options)');
+    requireKnownProperties('cron', cronOptions, options);
+    const record = toJobRecord(this.name, this.#format, data, options);
+    const schedule = { name, expression, timeZone: options.timeZone };
+    return this.#clients.call(() =>
+      putRecurringJob(this.#clients, schedule, record, () => this.#ensureExists()),
+    );
   }
 
   /**

@@ -11,6 +11,13 @@ import type { JobAttempt } from './job-attempt.ts';
 
 type JobRecord = ConsumerRecord<string, Uint8Array>;
 
+type LockedJob = ShareRecord<string, Uint8Array>;
+
+/** The part of a locked job that describes its attempt. A test can make one up. */
+export interface JobDelivery extends Pick<LockedJob, 'deliveryCount' | 'record' | 'signal'> {
+  readonly locked: Pick<LockedJob['locked'], 'deliveryCount' | 'deliveryLimit' | 'recordEpoch' | 'topicId'>;
+}
+
 /** Everything that another broker needs to take over a running attempt after the worker reconnects. */
 export interface ResumableJob extends ResumedRecord {
   /** When the attempt has begun, in ms since the Unix epoch. */
@@ -96,7 +103,7 @@ export class JobReleased extends Error {}
 const MAX_REQUESTER_ID = 64;
 
 export function toResumableJob(
-  { record, locked }: ShareRecord<string, Uint8Array>,
+  { record, locked }: JobDelivery,
   startedAtMs: number,
   maxProcessingMs: number,
 ): ResumableJob {

@@ -3,7 +3,9 @@ import { inspect } from 'node:util';
 import { unlessAborted } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { AssignmentChange } from '../consumer/all-partitions-assigner.ts';
 import { Consumer, type Assignment } from '../consumer/consumer.ts';
+import { warnOfTruncation, type ResumedTruncation } from '../fetch/log-truncation.ts';
 import type { OffsetSpec } from '../metadata/offset-lookup.ts';
 import { stringDeserializer } from '../serializers.ts';
 import { requireInteger } from '../settings/argument-checks.ts';
@@ -23,7 +25,9 @@ export interface ReadTopicOptions {
   readonly partitions?: readonly number[] | undefined;
   /** Ends the iteration after this many records. At least 1. Default: no limit. */
   readonly limit?: number | undefined;
-  /** Keeps waiting for new records. Default: false, which ends after the records that existed at the start. */
+  /**
+   * Keeps waiting for new records. Default: false, which ends after the records that existed at the start.
+   */
   readonly follow?: boolean | undefined;
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
@@ -37,8 +41,8 @@ const readOptions = createPropertyCheck<ReadTopicOptions>(
 );
 
 /**
- * How long a poll waits before the end is checked again. A partition can end with offsets that a poll does not
- * return, such as transaction markers.
+ * How long a poll waits before the end is checked again. A partition can end with offsets that a poll does
+ * not return, such as transaction markers.
  */
 const END_CHECK_MS = 50;
 const FOLLOW_POLL_MS = 60_000;
@@ -67,7 +71,10 @@ export async function* readTopic<T>(
       }
     }
   } catch (error) {
-    if (!isAborted()) throw error;
+    if (isAborted()) return;
+    // The consumer's own error would name a class that the application has not used.
+    clients.requireOpen();
+    throw error;
   } finally {
     signal?.removeEventListener('abort', stop);
     await clients.release(reader);
@@ -97,6 +104,7 @@ class TopicReader {
       },
       keyDeserializer: stringDeserializer,
       onError: (error) => clients.onError(error),
+      onTruncation: (truncation) => this.#onTruncation(truncation),
     });
     this.#assigned = unlessAborted(this.#assign(), this.#closing.signal);
     this.#assigned.catch(() => undefined);
@@ -141,13 +149,31 @@ class TopicReader {
       position: positionIn(start, partition),
     }));
     await this.#requireWithinLog(assignments);
-    if (follow && partitions === undefined) {
-      await this.#consumer.assignAll([topic], { position: (at) => assignments[at.partition]?.position });
-      return;
-    }
     for (const { partition, offset } of follow ? [] : await this.#consumer.endOffsets(assignments))
       this.#ends.set(partition, offset);
-    this.#consumer.assign(assignments);
+    const positions = new Map(assignments.map(({ partition, position }) => [partition, position]));
+    const readsAll = follow && partitions === undefined;
+    // Assign the whole topic even for some partitions, because only then does the consumer report its
+    // deletion.
+    const onChange = ({ added, removed }: AssignmentChange): void => {
+      if (removed.length > 0) this.#onDeleted();
+      else if (!readsAll) this.#consumer.pause(added.filter(({ partition }) => !positions.has(partition)));
+    };
+    await this.#consumer.assignAll([topic], { position: (at) => positions.get(at.partition), onChange });
+  }
+
+  #onDeleted(): void {
+    const text = `${this.#topic} was deleted while it was being read`;
+    this.#closing.abort(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', text));
+  }
+
+  #onTruncation(truncation: ResumedTruncation): void {
+    const { partition, isOtherTopic = false, divergentOffset = 0 } = truncation;
+    if (isOtherTopic) return this.#onDeleted();
+    warnOfTruncation(truncation);
+    // The records up to the old end are lost, so the read must not wait for them.
+    const end = this.#ends.get(partition);
+    if (end !== undefined) this.#ends.set(partition, Math.min(end, divergentOffset));
   }
 
   /** The consumer would take an offset beyond the end as a reason to start again from the earliest record. */

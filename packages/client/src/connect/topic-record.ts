@@ -28,7 +28,9 @@ export abstract class RecordFields {
     return this.record.offset;
   }
 
-  /** Whether the record has no value, which deletes its key in a compacted topic. `data` is then undefined. */
+  /**
+   * Whether the record has no value, which deletes its key in a compacted topic. `data` is then undefined.
+   */
   get isTombstone(): boolean {
     return this.record.valueBytes === null;
   }

@@ -123,7 +123,7 @@ export class Topic<T = unknown> {
    * create the topic.
    *
    * The iteration fails with:
-   * - UNKNOWN_TOPIC_OR_PARTITION if the topic or a partition does not exist.
+   * - UNKNOWN_TOPIC_OR_PARTITION if the topic or a partition does not exist, or the topic is deleted.
    * - OFFSET_OUT_OF_RANGE if `start` has an offset beyond the end of its partition.
    * - INVALID_REQUEST for an invalid option, and when the client is closed.
    */

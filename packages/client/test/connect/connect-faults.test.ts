@@ -394,7 +394,7 @@ describe('a new job @extended', () => {
       expect(await failureOf(queue.add({ user: Promise.resolve(1) }))).to.include('"user" is a Promise');
       expect(await failureOf(queue.add({ to: new Set([1]) }))).to.include('"to" is a Set');
       expect(await failureOf(queue.add(new Map([[1, 2]])))).to.include('the value is a Map');
-      expect(await failureOf(queue.add(() => 1))).to.include('a function has no JSON form');
+      expect(await failureOf(queue.add(() => 1))).to.include('the value is a function');
       await queue.add({ empty: {}, to: Object.assign(new Set([1]), { toJSON: () => [1] }) });
       expect(await fixture.values('jobs')).to.deep.equal(['{"empty":{},"to":[1]}']);
     }),

@@ -26,7 +26,7 @@ export function testJobs(test: ConsoleTest): void {
     queue.process(({ data: { file }, attempt }) => {
       if (file === 'beach.jpg' && attempt === 1)
         throw Object.assign(new RangeError('The image is 0 pixels wide'), { stack: STACK });
-      return { url: `https://cdn.example.com/small/${file}`, bytes: 18_204 };
+      return { url: `https://cdn.example.com/small/${file}`, bytes: 18_204, hash: 9007199254740993n };
     });
     await until(async () => (await queue.find('render-beach'))?.failures.length === 1);
     await ui.open('queue', { name, state: 'waiting' });
@@ -46,6 +46,7 @@ export function testJobs(test: ConsoleTest): void {
     await ui.page.getByLabel('Find a job by ID').fill('render-beach');
     await ui.page.keyboard.press('Enter');
     await ui.see('small/beach.jpg', ui.page.getByRole('group', { name: 'Result' }));
+    await ui.see('9007199254740993', ui.page.getByRole('group', { name: 'Result' }));
     await ui.audit('job-completed');
     await ui.click(`${name}:0:0`);
     await ui.click('Open the job');
