@@ -85,16 +85,16 @@ class Queue(QueueHandle[T]):
         """Returns up to `limit` (at most 100,000) jobs. Pass the last one as `after` to get the next."""
         return self._read(JobCalls(self._core).jobs(state, limit, after))
 
-    def resend(self, *jobs: JobInfo[T]) -> int:
-        """Gives dead jobs from `find` or `list` new attempts. Returns how many this call has resent."""
+    def resend(self, *jobs: str | JobInfo[T]) -> int:
+        """Gives new attempts to dead jobs, which can be named by ID. Returns how many it has resent."""
         return self._write(JobCalls(self._core).resend(jobs))
 
     def resend_all(self) -> int:
         """Resends all dead jobs. After UnavailableError, some of them may have been resent."""
         return self._write(JobCalls(self._core).resend(None))
 
-    def discard(self, *jobs: JobInfo[T]) -> int:
-        """Removes dead jobs from `find` or `list`. Returns how many this call has removed."""
+    def discard(self, *jobs: str | JobInfo[T]) -> int:
+        """Removes dead jobs, which can be named by ID. Returns how many it has removed."""
         return self._write(JobCalls(self._core).discard(jobs))
 
     def discard_all(self) -> int:

@@ -68,18 +68,25 @@ class JobCalls:
             request.after = page[-1].reference
         return jobs
 
-    async def resend(self, jobs: Sequence[JobInfo[Any]] | None) -> int:
+    async def resend(self, jobs: Sequence[str | JobInfo[Any]] | None) -> int:
         return await self._change_dead(pb.ResendJobsRequest, pb.ResendJobsResponse, jobs)
 
-    async def discard(self, jobs: Sequence[JobInfo[Any]] | None) -> int:
+    async def discard(self, jobs: Sequence[str | JobInfo[Any]] | None) -> int:
         return await self._change_dead(pb.DiscardJobsRequest, pb.DiscardJobsResponse, jobs)
 
-    async def _change_dead(self, request: Any, response: Any, jobs: Sequence[JobInfo[Any]] | None) -> int:
+    async def _change_dead(
+        self, request: Any, response: Any, jobs: Sequence[str | JobInfo[Any]] | None
+    ) -> int:
         """Changes the given dead jobs, or all of them if `jobs` is None."""
         if jobs is None:
             # A repeated call would also hit the jobs that have died since, including those it has resent.
             return int((await self._call(request(all=True), response, "if refused")).count)
-        references, count = [_reference(job) for job in jobs], 0
+        references, count = [], 0
+        for job in jobs:
+            if not isinstance(job, str):
+                references.append(_reference(job))
+            elif (found := await self.find(job)) and found.state == "dead":
+                references.append(found.reference)
         for at in range(0, len(references), PAGE_JOBS):
             page = request(references=references[at : at + PAGE_JOBS])
             count += (await self._call(page, response, "in turn")).count
