@@ -149,3 +149,15 @@ def test_the_timeout_of_a_job_from_an_old_broker_replaces_the_limit_of_its_worke
     call, _ = start(broker)
     call.send(job={"delivery_id": b"a", "headers": [{"key": "tidemark.job.timeout", "value": b"1000"}]})
     assert "time limit of 1 s" in call.take().update.results[0].failed.error
+
+
+def test_a_failed_worker_is_unhealthy_until_another_replaces_it(broker, client):
+    worker = client.queue("q").process(print)
+    broker.accept("ProcessJobs").fail("NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION: it was deleted")
+    with pytest.raises(tidemark.NotFoundError):
+        worker.wait()
+    assert not client.is_healthy()
+    worker = client.queue("q").process(print)
+    start(broker)
+    worker.ready()
+    assert client.is_healthy()

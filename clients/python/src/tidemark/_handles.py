@@ -24,8 +24,9 @@ class ClientHandle:
         self._session = session
 
     def is_healthy(self) -> bool:
-        """Returns at once whether all workers are healthy, except those that the application has ended."""
-        return all(worker.status().is_healthy for worker in list(self._session.workers))
+        """Returns whether all workers are healthy. A failed one counts until it is closed or replaced."""
+        workers = list(self._session.workers)
+        return not self._session.failed_workers and all(worker.status().is_healthy for worker in workers)
 
     def _cores_of(self, topics: Sequence[TopicHandle[Any]]) -> list[TopicCore]:
         given = topics if isinstance(topics, Sequence) else [None]
@@ -87,3 +88,4 @@ class WorkerHandle:
     def stop(self, timeout: float | None = None) -> None:
         """Begins to close the worker without waiting, so a handler may call it."""
         self._core.stop(timeout)
+        self._core.dismiss()

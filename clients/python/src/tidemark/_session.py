@@ -81,6 +81,8 @@ class Session:
         """The transactional IDs that no commit is using, each with its last number."""
         self.writer_slots = asyncio.Semaphore(MAX_TRANSACTION_WRITERS)
         self._workers: set[WorkerCore] = set()
+        self.failed_workers: set[str] = set()
+        """The subjects of the failed workers that the application has neither closed nor started again."""
         self.gate = Gate()
         self.adds = Adds(weakref.proxy(self))  # A cycle would keep a dropped client's connection open.
         self.producers: set[ProducerCore] = set()
@@ -248,6 +250,7 @@ class Session:
                 await _finish_all([*producers, self._await_writes(left)])
             finally:
                 self._declarations.clear()
+                self.failed_workers.clear()
                 await self.connections.close()
                 _registered.discard(self._registration)
                 self._registration = None

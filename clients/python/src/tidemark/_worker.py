@@ -110,12 +110,17 @@ class WorkerCore(abc.ABC):
     def start(self) -> None:
         self._handler.watch_loop()
         self._session.workers.add(self)
+        self.dismiss()
         try:
             self._running = self._session.submit(self._run())
         except TidemarkError:
             self._session.workers.discard(self)
             self._handler.release()
             raise
+
+    def dismiss(self) -> None:
+        """Lets the client be healthy again although this worker, or one that it replaces, has failed."""
+        self._session.failed_workers.discard(self._subject)
 
     @property
     def has_ended(self) -> bool:
@@ -161,6 +166,8 @@ class WorkerCore(abc.ABC):
     def _fail(self, error: BaseException) -> None:
         if self.error is None:
             self.error = error
+            if not self._is_stopping:
+                self._session.failed_workers.add(self._subject)
             log.error("%s stops: %s", self._subject, error)
             self.stop(None)
 
