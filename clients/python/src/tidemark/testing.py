@@ -16,7 +16,7 @@ from typing import Any, Literal, TypeVar
 
 from ._data import TOMBSTONE, Deserializer, Special, bytes_or_json, deserialize, job_value, record_value
 from ._errors import invalid
-from ._handles import QueueHandle, TopicHandle
+from ._handles import ClientHandle, QueueHandle, TopicHandle
 from ._job import Job
 from ._job_info import ChildJob
 from ._options import Headers, milliseconds
@@ -72,6 +72,19 @@ class Node:
             raise RuntimeError(f"`{shlex.join(command)}` has ended early; its error is on stderr")
         self.address: str = json.loads(greeting)["addresses"]["CLIENT"]
         """The HOST:PORT for `connect`."""
+
+    def redirect(self, client: ClientHandle) -> None:
+        """Makes a client use this node, such as one that the application has created at import.
+
+        Raises InvalidRequestError if the client is already connected to other brokers.
+        """
+        connections = client._session.connections
+        if connections.addresses != [self.address]:
+            if connections.is_verified and not connections.is_closed:
+                raise invalid(
+                    f"the client has already called {connections.addresses[0]}; redirect it earlier"
+                )
+            connections.addresses = [self.address]
 
     def stop(self) -> None:
         """Stops the node and removes its data."""
