@@ -26,7 +26,8 @@ stubs_are_current() {
 
 types_are_strict() {
   awk -v to="$scratch/readme_" '/^```$/ { file = "" } file { print > file } /^```python/ { file = to NR ".py" }' README.md
-  "$newest/bin/mypy" --cache-dir "$cache/mypy" src "$scratch"/readme_*.py
+  cp "$(grep -l '^def bill(job' "$scratch"/readme_*.py)" "$scratch/app.py" # The README's tests import it.
+  "$newest/bin/mypy" --cache-dir "$cache/mypy" src "$scratch"/*.py
 }
 
 check stubs_are_current

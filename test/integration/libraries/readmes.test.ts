@@ -4,7 +4,7 @@
 //   <!-- ten lines -->                    it has at most ten lines
 //   <!-- runs until it prints: TEXT -->   it gets SIGTERM after this output
 //   <!-- runs in the background -->       it gets SIGTERM after the last program
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { temporaryFolder } from '../../../packages/server/broker/test/harness.ts';
@@ -57,6 +57,16 @@ describe('the README of the library', () => {
     expect(service.stderr).to.contain('Application shutdown complete').and.not.contain('Traceback');
   }
 
+  /** Runs Python tests beside the program that comes before them, which they import. */
+  async function runPytest(code: string, directory: string): Promise<void> {
+    writeFileSync(join(directory, 'test_app.py'), code);
+    const command = `'${process.execPath}' '${join(CLIENTS, '../packages/cli/dist/main.js')}'`;
+    const variables = { ...PYTHON_VARIABLES, TIDEMARK_COMMAND: command };
+    const pytest = new Program([PYTHON, '-m', 'pytest'], directory, variables);
+    started.push(pytest);
+    expect(await pytest.end(), pytest.lines.join('\n')).to.equal(0);
+  }
+
   for (const language of ['python', 'go'] as const) {
     it(`for ${language} has a producer, a consumer and a worker of at most ten lines`, () => {
       const short = programsOf(language).filter(({ comments }) => comments.includes('ten lines'));
@@ -74,6 +84,10 @@ describe('the README of the library', () => {
       server = await startServer({ settings: QUICK_COORDINATORS });
       const background: Program[] = [];
       for (const [at, { comments, code }] of programsOf(language).entries()) {
+        if (code.includes('pytest_plugins')) {
+          await runPytest(code, join(folder, `${at - 1}`));
+          continue;
+        }
         const directory = join(folder, `${at}`);
         const start = await buildProgram(
           language,
