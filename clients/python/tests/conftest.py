@@ -9,7 +9,7 @@ import pytest
 from scripted_broker import ScriptedBroker
 
 import tidemark
-from tidemark import _calls, _producer, _streams, _worker
+from tidemark import _calls, _connection, _producer, _streams, _worker
 from tidemark._runtime import runtime
 
 pytest_plugins = ["tidemark.pytest_plugin"]
@@ -20,11 +20,17 @@ os.environ["TIDEMARK_COMMAND"] = shlex.join(["node", str(CLI)])
 
 
 @pytest.fixture
+def address(tidemark_node):
+    return tidemark_node.address
+
+
+@pytest.fixture
 def broker(monkeypatch):
     """No timer of the library fires unless a test shortens it, so a slow machine changes no outcome."""
     monkeypatch.setattr(_calls, "HEDGE_SECONDS", 600)
     monkeypatch.setitem(_calls.FIRST_TIMEOUT_SECONDS, "in turn", 600)
     monkeypatch.setattr(_streams, "TICK_SECONDS", 600)
+    monkeypatch.setattr(_connection, "CHECK_SECONDS", 600)
     broker = ScriptedBroker()
     yield broker
     broker.stop()

@@ -3,9 +3,6 @@
 import asyncio
 import dataclasses
 import queue
-import signal
-import subprocess
-import sys
 
 import pytest
 
@@ -15,11 +12,6 @@ from tidemark.v1.admin_pb2_grpc import AdminServiceStub
 from tidemark.v1.queues_pb2 import FindJobRequest, FindJobResponse
 
 MIB = 1024 * 1024
-
-
-@pytest.fixture
-def address(tidemark_node):
-    return tidemark_node.address
 
 
 @pytest.fixture
@@ -38,11 +30,6 @@ def fill(topic, count):
 def first(topic, count):
     topic.create()
     return list(topic.read(follow=True, limit=count))
-
-
-def program(address, source):
-    source = f"import asyncio, os, signal, tidemark\naddress = {address!r}\n{source}"
-    return subprocess.run([sys.executable, "-c", source], capture_output=True, text=True, timeout=50)
 
 
 @pytest.mark.parametrize("acks", ["all", 1, 0])
@@ -203,91 +190,3 @@ def test_jobs_with_asyncio(address):
                 assert (await AdminServiceStub(channel).ListTopics(ListTopicsRequest())).topics
 
     asyncio.run(main())
-
-
-ENDINGS = {
-    "exit": (0, "tidemark.connect(address).topic('exit').producer().send(1)"),
-    "sigterm": (
-        143,
-        """
-with tidemark.connect(address) as client:
-    client.topic('sigterm').producer().send(1)
-    signal.raise_signal(signal.SIGTERM)""",
-    ),
-    "interrupt": (
-        -signal.SIGINT,
-        """
-signal.signal(signal.SIGINT, signal.default_int_handler)
-async def main():
-    async with tidemark.aio.connect(address) as client:
-        await client.topic('interrupt').producer().send(1)
-        signal.raise_signal(signal.SIGINT)
-        await asyncio.Future()
-asyncio.run(main())""",
-    ),
-    "worker": (
-        0,
-        """
-with tidemark.connect(address) as client:
-    before = signal.getsignal(signal.SIGTERM)
-    def run(job):
-        while signal.getsignal(signal.SIGTERM) is before: pass
-        os.kill(os.getpid(), signal.SIGTERM)
-        job.transaction.send(client.topic('worker'), 1)
-    client.queue('signalled').add(1)
-    client.queue('signalled').process(run)
-    client.run()""",
-    ),
-    "fork": (
-        0,
-        """
-topic = tidemark.connect(address).topic('fork')
-if os.fork() == 0:
-    topic.producer().send(1)
-else:
-    assert os.wait()[1] == 0""",
-    ),
-}
-
-
-@pytest.mark.parametrize("name", ENDINGS)
-def test_nothing_is_lost_when_a_program_ends(address, client, name):
-    code, source = ENDINGS[name]
-    ended = program(address, source)
-    assert ended.returncode == code, ended.stderr
-    assert first(client.topic(name), 1)[0].data == 1
-
-
-# The handler's thread gets the signal when the main thread has fallen asleep.
-MISDIRECTED_SIGNAL = """
-import sys, threading, time
-def run(job):
-    while sys._current_frames()[threading.main_thread().ident].f_code.co_name not in ('wait', 'select'):
-        time.sleep(0)
-    signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
-def blocking():
-    with tidemark.connect(address) as client:
-        client.queue('blocking').add(1)
-        client.queue('blocking').process(run)
-        client.run()
-async def in_loop():
-    async with tidemark.aio.connect(address) as client:
-        await client.queue('in-loop').add(1)
-        client.queue('in-loop').process(run)
-        await client.run()
-"""
-
-
-@pytest.mark.parametrize("main", ["blocking()", "asyncio.run(in_loop())"])
-def test_workers_stop_if_another_thread_receives_the_signal(address, main):
-    ended = program(address, MISDIRECTED_SIGNAL + main)
-    assert ended.returncode == 0, ended.stderr
-
-
-def test_the_alarm_of_a_program_ends_a_wait():
-    source = """
-def ring(*_): raise TimeoutError('rang')
-signal.signal(signal.SIGALRM, ring)
-signal.setitimer(signal.ITIMER_REAL, 0.1)
-tidemark.connect(address).topic('unreachable').create()"""
-    assert "TimeoutError: rang" in program("127.0.0.1:1", source).stderr

@@ -8,6 +8,7 @@ import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { Channel, recordService } from '@tidemark/grpc';
 import { eventually } from '../../eventually.ts';
 import { needs } from '../../requirements.ts';
+import { importPostgres } from '../postgresql.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
 
@@ -24,14 +25,6 @@ interface Client {
   /** Several statements have a list of results. */
   query(sql: string, values?: readonly string[]): Promise<Result | Result[]>;
   end(): Promise<void>;
-}
-
-interface PrivateServer {
-  readonly findPostgres: () => string | undefined;
-  readonly Postgres: new (
-    programs: string,
-    directory: string,
-  ) => { start(): Promise<void>; end(signal: string): Promise<void> };
 }
 
 const pg = createRequire(import.meta.url)('pg') as { readonly Client: new (options: object) => Client };
@@ -57,8 +50,7 @@ describe('the outbox relay of the guide @extended', () => {
   }
 
   before(async function () {
-    const module = join(ROOT, 'examples/postgresql/postgresql.js');
-    const { findPostgres, Postgres } = (await import(module)) as PrivateServer;
+    const { findPostgres, Postgres } = await importPostgres();
     const programs = findPostgres();
     needs(this, 'postgresql', programs !== undefined);
     directory = mkdtempSync(join(tmpdir(), 'tidemark-outbox-'));
