@@ -3,7 +3,11 @@ import fc from 'fast-check';
 import { BufferPool, occupiedBytesOf, releaseBytes } from '@tidemark/core';
 import { recordService } from '../src/definitions.ts';
 import { FRAME_PREFIX_BYTES, frameOf } from '../src/message-frame.ts';
-import { receivedRecordBytes, ReceivedRecordsWriter } from '../src/server/received-records-codec.ts';
+import {
+  ATTEMPTS_BYTES,
+  receivedRecordBytes,
+  ReceivedRecordsWriter,
+} from '../src/server/received-records-codec.ts';
 
 const bytes = (maxLength: number) =>
   fc.uint8Array({ maxLength, size: 'max' }).map((each) => Buffer.from(each));
@@ -15,6 +19,8 @@ const record = fc.record({
   partition: fc.oneof(fc.constant(0), fc.nat()),
   offset: fc.oneof(fc.nat(200), fc.maxSafeNat()),
   timestampMs: fc.oneof(fc.constantFrom(-1, 0), fc.maxSafeNat()),
+  usedAttempts: fc.oneof(fc.constant(0), fc.nat()),
+  suspect: fc.boolean(),
   key: content,
   value: content,
   headers: fc.array(fc.record({ key: fc.string({ unit: 'grapheme' }), value: content }), { maxLength: 2 }),
@@ -41,9 +47,11 @@ describe('the writer of received records', () => {
           const headers = each.headers.map((header) => ({ key: header.key, value: header.value ?? null }));
           const { sizeBytes } = writer;
           writer.usePartition(each);
-          writer.add({ bytes: each.deliveryId, length: each.deliveryId.length }, source, headers);
+          const { usedAttempts, suspect: isSuspect } = each;
+          const attempts = usedAttempts > 0 || isSuspect ? { usedAttempts, isSuspect } : undefined;
+          writer.add({ bytes: each.deliveryId, length: each.deliveryId.length }, source, headers, attempts);
           expect(writer.sizeBytes - sizeBytes).to.be.at.most(
-            receivedRecordBytes(each.topic, source, headers),
+            receivedRecordBytes(each.topic, source, headers) + (attempts ? ATTEMPTS_BYTES : 0),
           );
         }
         const expected = responseSerialize({ records: { records, deliveryId } } as never);

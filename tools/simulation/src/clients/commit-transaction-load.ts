@@ -101,6 +101,9 @@ export class CommitTransactionLoad extends ApplicationLoad {
           const batch = received.splice(0, 1 + this.prng.below(20));
           const records = batch.map(({ value }) => toRecord(Number(decodeUtf8(value!))));
           const consumed = { resumeToken, deliveryIds: batch.map(({ deliveryId }) => deliveryId) };
+          // The notes of attempts are commits too, which must not undo a transaction.
+          if (this.prng.chance(2))
+            send({ attempt: { deliveryId: batch[0]!.deliveryId, attempt: 1, begun: {} } });
           // A careless client loses a batch, which its next transaction must not skip.
           const isLost = !this.faultsStopped && received.length > 0 && this.prng.chance(8);
           const error = isLost
@@ -124,7 +127,8 @@ export class CommitTransactionLoad extends ApplicationLoad {
         received.push(...(records?.records ?? []));
         if (!isCommitting) void commitReceived();
       });
-      stream.write({ join: { group: 'gateway-steps', topics: [INPUT], member: process.name, resumeToken } });
+      const join = { group: 'gateway-steps', topics: [INPUT], member: process.name, countAttempts: true };
+      stream.write({ join: { ...join, resumeToken } });
       process.clock.after(this.prng.below(4 * this.options.workerMs), () => {
         if (this.faultsStopped) return;
         isLeaving = true;

@@ -1,7 +1,7 @@
 // Two readers and two consumers that have nothing but the protos. They resume on a random broker when a
 // stream ends or is silent, and at random times. The consumers finish records or messages in any order, and
-// also pause, release, crash or leave. A third reader begins anew each time, so that it meets the end of the
-// log in a read.
+// also pause, release, report attempts, time out, crash or leave. A third reader begins anew each time, so
+// that it meets the end of the log in a read.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
@@ -32,6 +32,8 @@ export class GatewayReadLoad extends ApplicationLoad {
   readonly #delivered = new Map<string, readonly Location[]>();
   /** The offset after the last stored acknowledgement, by partition. */
   readonly #acknowledged = new Map<number, number>();
+  /** The highest attempt that was reported, by location. */
+  readonly #attempts = new Map<string, number>();
   readonly #released = new WeakSet<ReceivedRecordOutput>();
   readonly #committedReads = new CommittedReads(this.world);
 
@@ -106,7 +108,7 @@ export class GatewayReadLoad extends ApplicationLoad {
       const process = this.process(name);
       const member = name === CONSUMERS[0] ? name : '';
       const join = { group: GROUP, topics: [TOPIC], member, resumeTimeoutMs: 2_000, liveness: LIVENESS };
-      const consumer = new ResumingConsumer(process, join);
+      const consumer = new ResumingConsumer(process, { ...join, countAttempts: !this.prng.chance(4) });
       consumer.usesMessageIds = this.prng.chance(2);
       if (!consumer.usesMessageIds) consumer.hasBegun = () => this.prng.chance(4);
       do {
@@ -148,6 +150,8 @@ export class GatewayReadLoad extends ApplicationLoad {
         for (const location of this.#delivered.get(id.join()) ?? []) this.#onAcknowledged(location);
       for (const record of records?.records ?? []) {
         this.#checkDelivery(name, next, record);
+        if (record.usedAttempts > (this.#attempts.get(locate(record)) ?? 0))
+          violations.report('record-misrouted', `${locate(record)} has got the attempts of another record`);
         if (brought.has(locate(record)))
           violations.report('duplicate', `${name} resumed with ${locate(record)}, and got it again`);
       }
@@ -161,10 +165,25 @@ export class GatewayReadLoad extends ApplicationLoad {
         clock.after(this.prng.below(this.prng.chance(10) ? 400 : 30), () => {
           if (this.#released.has(part.records[0]!)) return;
           for (const record of part.records) this.#finished.set(locate(record), decodeUtf8(record.value!));
+          if (!this.faultsStopped && this.prng.chance(10)) this.#reportAttempt(consumer, part.records[0]!);
           consumer.acknowledge([part]);
         });
       }
     };
+  }
+
+  #reportAttempt(consumer: ResumingConsumer, record: ReceivedRecordOutput): void {
+    if (consumer.told('joined').at(-1)?.countsAttempts !== true) return;
+    const attempt = record.usedAttempts + 1;
+    const delay = { delayMs: this.prng.below(200) };
+    const event = this.prng.pick([
+      { begun: {} },
+      { failed: delay },
+      { postponed: delay },
+      { timedOut: delay },
+    ]);
+    this.#attempts.set(locate(record), Math.max(attempt, this.#attempts.get(locate(record)) ?? 0));
+    consumer.report({ deliveryId: record.deliveryId, attempt, ...event });
   }
 
   #onAcknowledged({ partition, offset }: Location): void {

@@ -64,6 +64,16 @@ describe('a conditional offset commit', () => {
     expect(commitIf(-1, 0, 1)).to.equal('ok');
   });
 
+  it('does not replace the metadata that a later commit has stored with the same offset', () => {
+    expect(commitIf(-1, 5, 1)).to.equal('ok');
+    commit({ offset: 6, metadata: 'note' }, { isForwardOnly: true });
+    end(1, true);
+    expect(scenario.coordinator.shard.fetchOffsets(groupId, [orders])).to.have.nested.property(
+      'offsets[0].committed.metadata',
+      'note',
+    );
+  });
+
   it('is not undone by a late forward-only commit', () => {
     const commitLate = () => expect(commit({ offset: 5 }, { isForwardOnly: true })).to.equal('ok');
     commitLate();
