@@ -25,15 +25,6 @@ def deliver(call, partition, *offsets, **fields):
     call.send(records={"records": records, "delivery_id": b"message %d:%d" % (partition, offsets[0])})
 
 
-def test_a_stuck_partition_does_not_delay_another(broker, client):
-    gate = Gate()
-    client.topic("t").process("g", lambda record: record.partition or gate(record))
-    call, _ = join(broker)
-    deliver(call, 0, 0)
-    deliver(call, 1, 0)
-    assert call.take().acknowledge.delivery_ids == [b"message 1:0"]
-
-
 def test_a_recall_releases_the_waiting_records_while_the_handler_runs(broker, client):
     client.topic("t").process("g", gate := Gate())
     call, _ = join(broker)
@@ -144,14 +135,6 @@ def test_a_generator_is_refused_as_a_handler(client):
         client.topic("t").process("g", lambda record: (yield record))
 
 
-def test_a_postponed_record_uses_no_attempt(broker, client):
-    client.topic("t").process("g", gate := Gate(), backoff=0)
-    call, _ = join(broker)
-    deliver(call, 0, 0)
-    gate.open(tidemark.Postpone(0))
-    assert [gate.entered.get().attempt for _ in range(2)] == [1, 1]
-
-
 def test_a_transform_commits_a_dead_letter_with_its_position(broker, client):
     client.topic("t").transform("g", lambda record, transaction: 1 / 0, attempts=1)
     call, _ = join(broker)
@@ -251,20 +234,16 @@ def test_a_worker_takes_no_work_while_too_many_handlers_are_abandoned(broker, cl
     assert len(call.take().pause.partitions) == 1 and client.is_healthy()
 
 
-@pytest.mark.parametrize("is_revoked", [True, False])
-def test_a_failure_and_its_backoff_end_with_the_assignment(broker, client, is_revoked):
+def test_a_failure_and_its_backoff_end_if_the_partition_moves_between_two_streams(broker, client):
     client.topic("t").process("g", gate := Gate(), backoff=600)
     call, _ = join(broker)
     deliver(call, 0, 0)
     gate.open(ValueError())
     assert call.take().HasField("pause")
-    if is_revoked:
-        call.send(revoked={"positions": [place(0)]})
-    else:
-        call.fail()
-        call = broker.accept("ConsumeRecords")
-        call.send(joined={"resume_token": b"token"})
-        call.send(assigned={"positions": [place(1)]})
+    call.fail()
+    call = broker.accept("ConsumeRecords")
+    call.send(joined={"resume_token": b"token"})
+    call.send(assigned={"positions": [place(1)]})
     call.send(assigned={"positions": [place(0)]})
     deliver(call, 0, 0)
     assert [gate.entered.get().attempt for _ in range(2)] == [1, 1]

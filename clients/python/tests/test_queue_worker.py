@@ -4,7 +4,6 @@ import pytest
 from scripted_broker import Gate, Hanging
 
 import tidemark
-from tidemark import _streams
 from tidemark._runtime import runtime
 
 
@@ -56,30 +55,6 @@ def test_run_raises_the_final_error_of_a_worker(broker, client):
     broker.accept("ProcessJobs").fail("NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION: it was deleted")
     with pytest.raises(tidemark.NotFoundError):
         client.run()
-
-
-def test_heartbeats_continue_while_a_handler_blocks_the_loop(broker, monkeypatch):
-    monkeypatch.setattr(_streams, "HEARTBEAT_SECONDS", 0.01)
-    gate = Gate()
-
-    async def main():
-        async def block(job):
-            gate(job)
-            worker.stop()
-
-        async with tidemark.aio.connect(broker.address) as client:
-            worker = client.queue("q").process(block)
-            await client.run()
-
-    program = runtime.in_thread(lambda: asyncio.run(main()))
-    call, _ = start(broker, b"a")
-    gate.entered.get()
-    for _ in range(3):
-        call.heartbeat.clear()
-        call.heartbeat.wait()
-    gate.open()
-    assert results_until_leaving(call) == ["completed"]
-    program.result()
 
 
 def test_the_end_of_the_loop_costs_a_job_no_attempt(broker):

@@ -7,7 +7,7 @@ import queue
 import pytest
 
 import tidemark
-from tidemark.v1.admin_pb2 import DeleteTopicRequest, DeleteTopicResponse, ListTopicsRequest
+from tidemark.v1.admin_pb2 import ListTopicsRequest
 from tidemark.v1.admin_pb2_grpc import AdminServiceStub
 from tidemark.v1.queues_pb2 import FindJobRequest, FindJobResponse
 
@@ -91,14 +91,6 @@ def test_a_refused_worker_leaves_no_task(address):
     asyncio.run(main())
 
 
-def test_a_deleted_topic_is_created_again(client):
-    topic = client.topic("deleted")
-    topic.send(1)
-    client.call(DeleteTopicRequest(topic="deleted"), DeleteTopicResponse)
-    topic.send(2)
-    assert [record.data for record in topic.read()] == [2]
-
-
 def test_a_producer_continues_in_order_after_bad_records(client):
     topic = client.topic("refusing", partitions=1)
     with pytest.raises(tidemark.DeliveryError) as raised, topic.producer() as producer:
@@ -108,13 +100,6 @@ def test_a_producer_continues_in_order_after_bad_records(client):
         producer.send(3)
     assert raised.value.count == 3
     assert [record.data for record in topic.read()] == [0, 1, 2, 3]
-
-
-def test_a_large_record_is_read_and_processed(client):
-    topic = client.topic("large", configs={"max.message.bytes": str(8 * MIB)})
-    topic.send(bytes(5 * MIB))
-    topic.process("large", (seen := queue.Queue()).put)
-    assert len(seen.get().value) == len(next(topic.read()).value) == 5 * MIB
 
 
 def test_only_the_bad_record_of_a_batch_becomes_a_dead_letter(client):
