@@ -7,7 +7,7 @@ import json
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, timezone
 from decimal import Decimal
-from typing import Any, Literal
+from typing import Any, Literal, TypedDict
 from uuid import UUID
 
 import pytest
@@ -70,6 +70,7 @@ def test_a_pydantic_model_does_not_turn_nan_into_null(kind):
 def test_values_of_other_languages_are_read_exactly():
     assert read(Decimal, "0.12345678901234567890123") == Decimal("0.12345678901234567890123")
     assert read(datetime, '"2027-01-04T12:00:00.123456000Z"') == NOON
+    assert read(TypedDict("Event", {"at": date}), '{"at":"2027-01-04"}') == {"at": NOON.date()}
     known = json.loads(make_record(order()).value)
     assert read(Order, json.dumps({**known, "added later": 1})) == order()
 

@@ -48,9 +48,9 @@ def _deserializer(kind: Any) -> Deserializer:
 
 
 def _converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
-    """`classes` has the dataclasses that were seen before, because a class can contain itself."""
+    """`classes` has the classes that were seen before, because a class can contain itself."""
     origin, arguments = typing.get_origin(kind) or kind, typing.get_args(kind)
-    if kind in (Any, object) or isinstance(kind, typing.TypeVar) or typing.is_typeddict(kind):
+    if kind in (Any, object) or isinstance(kind, typing.TypeVar):
         return _untyped
     if kind in _SCALARS:
         accepted, convert = _SCALARS[kind]
@@ -64,8 +64,8 @@ def _converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
     if hasattr(kind, "model_validate_json"):
         validate = _model_validator(kind)
         return lambda value: validate(json.dumps(_untyped(value)))
-    if dataclasses.is_dataclass(origin):
-        return classes.get(origin) or _dataclass_converter(origin, classes)
+    if dataclasses.is_dataclass(origin) or typing.is_typeddict(origin):
+        return classes.get(origin) or _class_converter(origin, classes)
     parts = [_converter(each, classes) for each in arguments if each is not ...]
     if origin in (typing.Union, types.UnionType):
         return lambda value: _first_match(parts, value)
@@ -86,7 +86,7 @@ def _converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
     raise invalid(f"the type {kind!r} cannot be read from JSON; use a Pydantic model, or pass a deserializer")
 
 
-def _dataclass_converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
+def _class_converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
     def convert(value: Any) -> Any:
         # Unknown keys are ignored, so that a producer can add a field before its consumers know it.
         return kind(
@@ -100,9 +100,12 @@ def _dataclass_converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
         raise invalid(
             f"the fields of {kind.__name__} have an unknown type: {error}; define it first"
         ) from error
-    fields = {
-        each.name: _converter(hints[each.name], classes) for each in dataclasses.fields(kind) if each.init
-    }
+    names = (
+        [each.name for each in dataclasses.fields(kind) if each.init]
+        if dataclasses.is_dataclass(kind)
+        else hints
+    )
+    fields = {name: _converter(hints[name], classes) for name in names}
     return convert
 
 
