@@ -1,3 +1,5 @@
+import pickle
+
 import pytest
 from scripted_broker import Gate, Hanging
 
@@ -258,3 +260,10 @@ def test_a_resume_holds_the_record_of_an_unanswered_report(broker, client):
     call.fail()
     call, resume = join(broker, counts_attempts=True)
     assert resume.held_delivery_ids == [b"0:0"] and take_report(call, "failed") == failed
+
+
+def test_a_record_can_be_passed_to_another_process(broker, client):
+    client.topic("t").process("g", gate := Gate())
+    deliver(join(broker)[0], 0, 0, value=b"7", used_attempts=1)
+    copy = pickle.loads(pickle.dumps(gate.entered.get()))
+    assert (copy.data, copy.attempt) == (7, 2)

@@ -192,5 +192,9 @@ class Record(Generic[T]):
     def timestamp(self) -> datetime:
         return to_datetime(self._message.timestamp_ms)
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """A handler can pass its record to a process pool. The copy has no link to the worker."""
+        return Record, (self._message, self._deserializer, FixedAttempt(self.attempt, self.is_lost))
+
     def __repr__(self) -> str:
         return f"Record(topic={self.topic!r}, partition={self.partition}, offset={self.offset})"
