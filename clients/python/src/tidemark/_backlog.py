@@ -31,6 +31,7 @@ class Backlog:
         self.is_recalled = False
         self.is_lost = False
         self.visit: Visit | None = None
+        self._held = 0
         self._origins: list[Origin] = []
         self._lock = threading.Lock()
 
@@ -49,7 +50,7 @@ class Backlog:
 
     def hold_first(self) -> ReceivedRecord:
         """Keeps the first record through a recall or resume, until the turn ends."""
-        self.begun = 1
+        self._held = 1
         return self.records[0]
 
     def begun_after(self, count: int) -> list[ReceivedRecord]:
@@ -59,7 +60,7 @@ class Backlog:
     def drop_waiting(self, keep: int = 0) -> ReceivedRecord | None:
         """Forgets the records that have not begun, except the first `keep`. Returns the first dropped one."""
         with self._lock:
-            start = max(self.begun, keep)
+            start = max(self.begun, self._held, keep)
             first = self.records[start] if start < len(self.records) else None
             del self.records[start:], self._origins[start:]
             return first
@@ -67,7 +68,7 @@ class Backlog:
     def end_turn(self, count: int) -> tuple[list[ReceivedRecord], list[Origin]]:
         """Removes and returns the first records, which are done. The others wait again."""
         with self._lock:
-            self.begun, self.visit = 0, None
+            self.begun, self._held, self.visit = 0, 0, None
             finished = self.records[:count], self._origins[:count]
             del self.records[:count], self._origins[:count]
             return finished

@@ -215,9 +215,14 @@ class GroupMember(WorkerCore):
             for place in self._partitions.keys() - places:
                 if not self._partitions[place].backlog.records:
                     self._end_assignment(place)
-        for place in places - self._partitions.keys():
-            self._partitions[place] = Partition(place)
+        for place in places:
+            self._partition_at(place)
         self._apply_pauses()
+
+    def _partition_at(self, place: Place) -> Partition:
+        if place not in self._partitions:
+            self._partitions[place] = Partition(place)
+        return self._partitions[place]
 
     def _end_assignment(self, place: Place) -> None:
         if partition := self._partitions.pop(place, None):
@@ -230,7 +235,7 @@ class GroupMember(WorkerCore):
         origin = Origin(message.delivery_id, len(message.records))
         for _, run in itertools.groupby(message.records, self._place_of):
             records = list(run)
-            partition = self._partitions[records[0].topic, records[0].partition]
+            partition = self._partition_at((records[0].topic, records[0].partition))
             partition.backlog.extend(records, origin)
             self._activate(partition)
 

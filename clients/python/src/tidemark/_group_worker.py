@@ -145,7 +145,6 @@ class GroupWorker(GroupMember):
         record = backlog.hold_first()
         self._report(partition, record, turn.attempt, "begun")
         await self._changes.until(lambda: not partition.report or backlog.is_lost or self._is_stopping)
-        backlog.end_turn(0)
         done = await self._run_handler(partition, turn) if not backlog.is_lost else 0
         if not backlog.begun and not backlog.is_lost:
             self._report(partition, record, turn.attempt, "postponed")  # The handler was not called.
@@ -180,7 +179,6 @@ class GroupWorker(GroupMember):
 
     async def _call_handler(self, partition: Partition, backlog: Backlog, turn: _Turn) -> None:
         """Runs in the handler's thread or loop."""
-        call = turn.run.call
         if not self._may_call_handler():
             return
         function, call, mode = turn.function, turn.run.call, self._mode
