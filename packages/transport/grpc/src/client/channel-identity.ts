@@ -95,7 +95,11 @@ export class ChannelIdentity {
             metadata.set('authorization', `Bearer ${token.text}`);
             next(metadata, this.#listener(token));
           },
-          (thrown: unknown) => end(...statusOf(thrown)),
+          (thrown: unknown) => {
+            end(...statusOf(thrown));
+            // The timer for the call's deadline would otherwise keep the process alive.
+            call.cancelWithStatus(status.CANCELLED, 'the login has failed');
+          },
         );
       },
       cancel: (next) => {
