@@ -105,23 +105,24 @@ export class FaultyProxy {
     });
     client.on('data', (bytes) => passes('requests') && broker.writable && broker.write(bytes));
     client.on('end', () => passes('requests') && broker.end());
-    broker.on('response', (response) => {
-      const endStream = 'grpc-status' in response;
-      if (passes('responses')) client.respond(response, { endStream, waitForTrailers: !endStream });
-    });
-    broker.on('data', (bytes) => {
-      const trap = this.#trap;
-      if (trap?.methods.test(methodOf(headers))) {
-        this.#trap = undefined;
-        losses.add('responses');
-        this.cut();
-        trap.onCut();
-      }
-      if (passes('responses')) client.write(bytes);
-    });
     broker.on('trailers', (trailers: Record<string, string>) =>
       client.on('wantTrailers', () => client.sendTrailers(trailers)),
     );
-    broker.on('end', () => passes('responses') && client.end());
+    // Node can emit data before `response`, unless the stream is read only from then on.
+    broker.on('response', (response) => {
+      const endStream = 'grpc-status' in response;
+      if (passes('responses')) client.respond(response, { endStream, waitForTrailers: !endStream });
+      broker.on('data', (bytes) => {
+        const trap = this.#trap;
+        if (trap?.methods.test(methodOf(headers))) {
+          this.#trap = undefined;
+          losses.add('responses');
+          this.cut();
+          trap.onCut();
+        }
+        if (passes('responses')) client.write(bytes);
+      });
+      broker.on('end', () => passes('responses') && client.end());
+    });
   }
 }

@@ -16,6 +16,11 @@ export type ConnectLibrary = (library: Library, settings: Settings) => LibraryCl
 
 const DRIVERS = fileURLToPath(new URL('drivers', import.meta.url));
 const TYPESCRIPT = new URL('../../tools/build/register-typescript.js', import.meta.url).href;
+/** The built library starts sooner, but a planted mistake needs its sources. */
+const NODE_OPTIONS = [
+  `--import=${TYPESCRIPT}`,
+  ...(process.env['TIDEMARK_SOURCE_MUTANT'] === undefined ? [] : ['--conditions=@tidemark/source']),
+];
 
 const sourcesOf = (language: string): Record<string, string> =>
   Object.fromEntries(
@@ -39,10 +44,7 @@ export async function buildDrivers(
     python: (settings) => python('blocking', settings),
     go: (settings) => go!(settings),
     node: (settings) =>
-      new Program(
-        [process.execPath, '--import', TYPESCRIPT, join(DRIVERS, 'node/main.ts'), settings],
-        folder,
-      ),
+      new Program([process.execPath, ...NODE_OPTIONS, join(DRIVERS, 'node/main.ts'), settings], folder),
   };
   return (library, settings) =>
     new LibraryClient(

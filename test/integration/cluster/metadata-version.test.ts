@@ -12,7 +12,7 @@ const NEXT_LEVEL = METADATA_VERSION_LEVEL + 1;
 /** Not the bundled command, whose modules a loader cannot change. */
 const NEXT_VERSION = [
   '--import',
-  new URL('next-level.js', import.meta.url).href,
+  new URL(`../other-level.js?${NEXT_LEVEL}`, import.meta.url).href,
   fileURLToPath(new URL('../../../packages/cli/dist/main.js', import.meta.url)),
 ];
 

@@ -15,7 +15,7 @@ export const CHOSEN_LIBRARIES: readonly Library[] =
     return library;
   }) ?? LIBRARIES;
 
-/** Call this first in `describe`. Clients are killed after each test, and a failed test prints their logs. */
+/** Call this first in `describe`. Clients are killed after each test, and a failed test prints the logs of the libraries that it names. */
 export function useLibraries(libraries = CHOSEN_LIBRARIES): ConnectLibrary {
   const clients: [Library, LibraryClient][] = [];
   let folder: string;
@@ -28,8 +28,8 @@ export function useLibraries(libraries = CHOSEN_LIBRARIES): ConnectLibrary {
   afterEach(async function () {
     for (const [library, client] of clients.splice(0)) {
       await client.kill();
-      if (this.currentTest?.state === 'failed' && client.program.stderr !== '')
-        process.stderr.write(`${library} has logged:\n${client.program.stderr.slice(-2000)}`);
+      if (this.currentTest?.err?.message.includes(`${library}: `) && client.program.stderr !== '')
+        process.stderr.write(`${library} has logged:\n${client.program.stderr.slice(-1000)}\n`);
     }
   });
   after(() => rmSync(folder, { recursive: true }));

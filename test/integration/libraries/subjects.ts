@@ -16,3 +16,5 @@ export const SUBJECTS = {
   queues: [jobSafety, jobCalls, workers],
   clients: [data, middleware, connections, security],
 } as const;
+
+export const ALL_SUBJECTS = Object.values(SUBJECTS).flat();

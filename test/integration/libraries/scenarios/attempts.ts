@@ -11,16 +11,21 @@ import type { Scene } from '../scene.ts';
 
 /** A group finds the guilty record in a few crashes. */
 const MAX_STARTS = 6;
-/** The handlers of the other partition take this long, so that one of them runs at the time of a crash. */
+/** The handlers of another partition and of another group take this long, so that they run during a crash. */
 const NEIGHBOR_MS = 300;
 
 /** Restarts a member like a supervisor, until the group has passed a record that kills its process. */
 async function surviveCrashes(scene: Scene, style: 'records' | 'batches' | 'transactions'): Promise<void> {
   const { open, createTopic, store, stored, committed } = scene;
   const [topic, copies] = [await createTopic(style, 2), await createTopic(`${style}-copy`)];
-  const innocent = new Set<unknown>();
-  await Promise.all([store(topic, [0, 1, 'crashes', 2], 0), store(topic, [3, 4, 5], 1)]);
-  for (let starts = 1; (await committed(topic)) < 7; starts++) {
+  const [unrelated, innocent] = [await createTopic(`${style}-unrelated`), new Set<unknown>()];
+  const hasPassed = async () => (await committed(topic)) + (await committed(unrelated)) === 10;
+  await Promise.all([
+    store(topic, [0, 1, 'crashes', 2], 0),
+    store(topic, [3, 4, 5], 1),
+    store(unrelated, [0, 1, 2]),
+  ]);
+  for (let starts = 1; !(await hasPassed()); starts++) {
     expect(starts, `the starts of a member with ${style}`).to.be.at.most(MAX_STARTS);
     const member = open();
     let killed: Promise<unknown> | undefined;
@@ -33,10 +38,12 @@ async function surviveCrashes(scene: Scene, style: 'records' | 'batches' | 'tran
     const options = { attempts: 1, member: 'pod-0', inBatches: style === 'batches' };
     if (style === 'transactions') member.transform(topic, topic, handler, options);
     else member.process(topic, topic, async (item) => void (await handler(item)), options);
-    await member.program.until(async () => killed !== undefined || (await committed(topic)) === 7);
+    member.process(unrelated, unrelated, () => sleep(NEIGHBOR_MS), options);
+    await member.program.until(async () => (await hasPassed()) || killed !== undefined);
     await (killed ?? member.close());
   }
   expect(await stored(`${topic}-dead`), style).to.deep.equal(['crashes']);
+  expect(await stored(`${unrelated}-dead`), style).to.deep.equal([]);
   expect([...innocent], style).to.have.members(numbers(0, 6));
   if (style === 'transactions') expect(await stored(copies)).to.have.members(numbers(0, 6));
 }

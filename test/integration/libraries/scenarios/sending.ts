@@ -80,13 +80,12 @@ export const sending: Subject = {
       },
     },
     {
-      promise: 'continues with a recreated topic, except for a reader',
-      async check({ client, topic, open, broker, admin, committed }) {
-        const [reader, seen] = [open(), [] as unknown[]];
+      promise: 'continues to send and to process if a topic is created again',
+      async check({ client, topic, broker, admin, committed }) {
+        const seen: unknown[] = [];
         await client.send(topic, 0);
         await client.produce(topic, records(1, 2));
         client.process(topic, topic, ({ data }) => seen.push(data));
-        await new Promise((resolve) => reader.follow(topic, resolve));
         await client.until(async () => (await committed(topic)) === 2);
         await broker.cli(`topic delete ${topic} --yes`);
         await admin.topics.create({ name: topic });
@@ -96,8 +95,17 @@ export const sending: Subject = {
         expect(await client.produce(topic, records(4, 5))).to.deep.equal([]);
         await client.until(() => seen.includes(4));
         expect(seen).to.deep.equal(failures.length === 0 ? [0, 1, 2, 3, 4] : [0, 1, 2, 4]);
-        await until(() => reader.failures.length > 0);
-        expect(reader.failures[0]).to.have.property('kind', 'NotFound');
+      },
+    },
+    {
+      promise: 'ends a reader with an error if its topic is deleted',
+      async check({ client, topic, broker, admin, store }) {
+        await store(topic, [0]);
+        await new Promise((resolve) => client.follow(topic, resolve));
+        await broker.cli(`topic delete ${topic} --yes`);
+        await admin.topics.create({ name: topic });
+        await client.program.until(() => client.failures.length > 0);
+        expect(client.failures[0]).to.have.property('kind', 'NotFound');
       },
     },
   ],

@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { deferred } from '@tidemark/async';
 import type { LibraryClient } from '../../../clients/library-client.ts';
-import { LIMIT_MS, type Subject } from '../scenario.ts';
+import { LIMIT_MS, records, type Subject } from '../scenario.ts';
 
 /** Longer than a lock, and than the time after which a silent member loses its partitions. */
 const BLOCKED_MS = 22_000;
@@ -89,6 +89,22 @@ export const workers: Subject = {
         expect([...counts]).to.include('1 running');
         released.resolve();
         await untilBoth(client, { running: 0, abandoned: 0 });
+      },
+    },
+    {
+      promise: 'takes no more jobs and is not healthy with 100 abandoned handlers',
+      async check({ client, queue, admin }) {
+        const released = deferred();
+        await admin.queues.create(queue, { attempts: 1 });
+        await client.addMany(queue, records(0, 100));
+        client.work(queue, () => released.promise, { concurrency: 100, maxProcessingMs: LIMIT_MS });
+        await client.until(async () => (await client.status()).workers[0]?.abandoned === 100);
+        await client.add(queue, 'next', 0);
+        expect(await client.status()).to.include({ isHealthy: false });
+        expect((await client.status()).workers[0]).to.include({ running: 0 });
+        released.resolve();
+        await client.wait(queue, 'next');
+        expect(await client.status()).to.include({ isHealthy: true });
       },
     },
     {
