@@ -16,6 +16,10 @@ const MAX_ORDINARY_DEPTH = 100;
 /** `JSON.stringify` escapes a surrogate only if it has no partner. */
 const ESCAPED_SURROGATE = /(?<!\\)(?:\\\\)*\\ud[89a-f]/;
 
+interface Convertible {
+  toJSON(key: string): unknown;
+}
+
 export interface JsonChecks {
   /** Stores an undefined element of an array as null, instead of rejecting it. Default: false. */
   readonly allowsUndefinedElements?: boolean;
@@ -39,7 +43,8 @@ function isOrdinary(value: unknown, depth: number): boolean {
   if (typeof value === 'number') return !isUnsafeNumber(value);
   if (typeof value !== 'object' || depth > MAX_ORDINARY_DEPTH || ArrayBuffer.isView(value)) return false;
   if (value instanceof Date) return !Number.isNaN(value.getTime());
-  if ('toJSON' in value) return false;
+  if ('toJSON' in value)
+    return typeof value.toJSON === 'function' && isOrdinaryForm((value as Convertible).toJSON(''), depth);
   if (Array.isArray(value)) {
     for (const element of value) if (!isOrdinary(element, depth + 1)) return false;
     return true;
@@ -55,6 +60,10 @@ function isOrdinary(value: unknown, depth: number): boolean {
   // The loop has also seen inherited properties, which JSON leaves out.
   return isPlain || (hasContent && Object.keys(value).length > 0);
 }
+
+/** An invalid Date from another realm converts itself to null. */
+const isOrdinaryForm = (form: unknown, depth: number): boolean =>
+  form !== null && isOrdinary(form, depth + 1);
 
 function rejectChanges({ allowsUndefinedElements = false }: JsonChecks): Replacer {
   let isRoot = true;

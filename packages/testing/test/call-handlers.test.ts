@@ -6,10 +6,19 @@ import {
   type QueueJob,
   type TopicEvent,
 } from '@tidemark/client';
-import { callWithJob, callWithRecord } from '@tidemark/testing';
+import {
+  callWithJob,
+  callWithRecord,
+  type HandlerOutcome,
+  type TestJob,
+  type TestRecord,
+  type TestWrite,
+} from '@tidemark/testing';
 import { expect } from 'chai';
 
 const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
+const topicsOf = ({ writes }: HandlerOutcome<unknown>): string[] =>
+  writes.map(({ topic }: TestWrite) => topic);
 
 describe('a handler that is called without a broker', () => {
   // Nothing listens at this address, and writes in a transaction do not connect.
@@ -76,11 +85,11 @@ describe('a handler that is called without a broker', () => {
       children: [child],
     });
     expect(outcome).to.deep.include({ result: 42, progress: [{ percent: 50 }], logs: ['x sum true'] });
-    expect(outcome.writes.map(({ topic }) => topic)).to.deep.equal(['invoices', 'parts']);
+    expect(topicsOf(outcome)).to.deep.equal(['invoices', 'parts']);
   });
 
   it('fails where a worker would fail the attempt', async () => {
-    const job = { data: 1 };
+    const job: TestJob<number> & TestRecord<number> = { data: 1 };
     expect(await failureOf(callWithJob(() => Promise.reject(new Postpone('1s')), job))).to.be.instanceOf(
       Postpone,
     );

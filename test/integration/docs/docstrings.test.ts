@@ -16,11 +16,11 @@ const [CLIENT, ADMIN, TESTING] = ENTRY_POINTS.map((entry) =>
 
 /** What an example may use without declaring it. */
 const PRELUDE = `
-import { ${Object.keys(client).join(', ')}, type Tidemark } from ${CLIENT!};
+import { ${Object.keys(client).join(', ')}, type QueueJob, type Tidemark } from ${CLIENT!};
 import { ${Object.keys(admin)
   .filter((name) => !(name in client))
   .join(', ')} } from ${ADMIN!};
-import { startCluster, type TestCluster } from ${TESTING!};
+import { callWithJob, callWithRecord, startCluster, type TestCluster } from ${TESTING!};
 declare const tidemark: Tidemark, admin: Admin, producer: Producer, consumer: Consumer, shareConsumer: ShareConsumer;
 declare const cluster: TestCluster, error: unknown;
 `;

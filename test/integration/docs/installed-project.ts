@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import { cleanEnvironment } from '@tidemark/launcher';
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+const PUBLISHED = ['tidemark', '@tidemark/client', '@tidemark/testing'];
 const run = promisify(execFile);
 
 interface LockedPackage {
@@ -43,12 +44,14 @@ export class InstalledProject {
     const tarballs = join(folder, 'tarballs');
     await run(process.execPath, [join(ROOT, 'tools/build/pack.js'), tarballs], { cwd: ROOT });
     const published = join(tarballs, 'packages');
-    const manifests = ['tidemark', '@tidemark/client', '@tidemark/testing'].map(async (name) => {
+    const manifests = PUBLISHED.map(async (name) => {
       const text = await readFile(join(published, name, 'package.json'), 'utf8');
       return JSON.parse(text) as { readonly dependencies: Readonly<Record<string, string>> };
     });
     const needed = (await Promise.all(manifests)).flatMap(({ dependencies }) => Object.keys(dependencies));
-    await copyPackages(folder, needed, extra);
+    // A published package that another one needs comes from its tarball.
+    const others = needed.filter((name) => !PUBLISHED.includes(name));
+    await copyPackages(folder, others, extra);
     const files = (await readdir(tarballs)).filter((file) => file.endsWith('.tgz'));
     const quiet = ['--no-audit', '--no-fund', '--cache', join(folder, 'npm-cache')];
     await this.run('npm', [

@@ -130,7 +130,7 @@ export class MiddlewareChain {
       outcome.reject(error as Error);
       throw error;
     }
-    return stored ?? store();
+    return stored!;
   }
 }
 

@@ -169,7 +169,10 @@ class TopicReader {
 
   #onTruncation(truncation: ResumedTruncation): void {
     const { partition, isOtherTopic = false, divergentOffset = 0 } = truncation;
-    if (isOtherTopic) return this.#onDeleted();
+    if (isOtherTopic) {
+      this.#onDeleted();
+      return;
+    }
     warnOfTruncation(truncation);
     // The records up to the old end are lost, so the read must not wait for them.
     const end = this.#ends.get(partition);

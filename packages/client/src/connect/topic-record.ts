@@ -3,7 +3,12 @@ import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { applicationHeaders, type ApplicationHeaders } from './application-headers.ts';
 import type { DataFormat } from './data-format.ts';
 
-/** The fields that `TopicRecord` and `TopicEvent` have in common. */
+/**
+ * The fields that `TopicRecord` and `TopicEvent` have in common.
+ *
+ * @example
+ * tidemark.topic('prices').process('cache', ({ key, isTombstone, headers }) => console.log(key, isTombstone, headers));
+ */
 export abstract class RecordFields {
   readonly key: string | undefined;
   /** The stored record, with its bytes, its timestamp and all its headers. */
@@ -16,14 +21,17 @@ export abstract class RecordFields {
     this.record = record;
   }
 
+  /** The name of the record's topic. */
   get topic(): string {
     return this.record.topic;
   }
 
+  /** The number of the record's partition, starting at 0. */
   get partition(): number {
     return this.record.partition;
   }
 
+  /** The position of the record in its partition. */
   get offset(): number {
     return this.record.offset;
   }
