@@ -13,6 +13,7 @@ from tidemark._runtime import runtime
 def add(client, monkeypatch):
     """Starts an add, and returns its future when the job is waiting for a call."""
     monkeypatch.setattr(_adds, "SHARE_SECONDS", 600)
+    monkeypatch.setattr(_adds, "SHARED_CALL_SECONDS", 600)
 
     def add(data, **options):
         core = client.queue("q")._core
@@ -39,6 +40,16 @@ def test_adds_share_the_next_call_without_a_cancelled_one(broker, add):
     futures[0].cancel()
     call.reply(results=[{"id": "one"}, {"id": "three"}])
     assert (numbers, futures[2].result().id) == ([1, 3], "three")
+
+
+def test_a_stored_job_does_not_wait_for_the_retry_of_its_neighbor(broker, add):
+    add(0)
+    call, _, _ = accept(broker)
+    stored, _ = add(1), add(2)
+    call.reply(results=[{}])
+    passing = {"name": "NOT_ENOUGH_REPLICAS", "retriable": True}
+    accept(broker)[0].reply(results=[{"id": "one"}, {"error": passing}])
+    assert (stored.result().id, accept(broker)[2]) == ("one", [2])
 
 
 def test_a_call_ends_when_its_last_caller_is_cancelled(broker, add):

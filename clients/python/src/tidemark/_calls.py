@@ -32,7 +32,13 @@ class Call(Generic[R]):
     """One request with all its attempts."""
 
     def __init__(
-        self, connections: Connections, request: Message, response: type[R], repeat: Repeat, deadline: float
+        self,
+        connections: Connections,
+        request: Message,
+        response: type[R],
+        repeat: Repeat,
+        deadline: float,
+        first_timeout: float | None = None,
     ) -> None:
         self._connections = connections
         self._path = path_of(request)
@@ -43,7 +49,7 @@ class Call(Generic[R]):
         self._first_sent_at: float | None = None
         self._repeat = repeat
         self._deadline = deadline
-        self._attempt_timeout = FIRST_TIMEOUT_SECONDS[repeat]
+        self._attempt_timeout = first_timeout or FIRST_TIMEOUT_SECONDS[repeat]
         self._patience = HEDGE_SECONDS + len(self._request) / SLOW_BYTES_PER_SECOND
         self._latest: Connection | None = None
 

@@ -161,12 +161,17 @@ class Session:
         return future
 
     async def call(
-        self, request: Message, response: type[R], deadline: float, repeat: Repeat = "hedged"
+        self,
+        request: Message,
+        response: type[R],
+        deadline: float,
+        repeat: Repeat = "hedged",
+        first_timeout: float | None = None,
     ) -> R:
         async with self._call_slots[type(request)]:
             if repeat == "if refused":
                 await self.find_broker(deadline)  # The only attempt must not go to a dead broker.
-            return await Call(self.connections, request, response, repeat, deadline).run()
+            return await Call(self.connections, request, response, repeat, deadline, first_timeout).run()
 
     async def find_broker(self, deadline: float | None = None) -> str:
         """Moves on until a broker responds, unless one has just done so. Returns its address."""
