@@ -3,7 +3,7 @@
 import { nodeCodecs } from '@tidemark/compression';
 import { TidemarkError } from '@tidemark/core';
 import type { AcquiredRecordsOutput, ShareStartRuleOutput } from '@tidemark/messages';
-import { RecordCursor } from '@tidemark/record';
+import { jobOptionsOf, RecordCursor } from '@tidemark/record';
 import { ConsumerRecord, type RecordDeserializers } from '../consumer/consumer-record.ts';
 import { lockedRecords, formatLockedRecords, type LockedRecords, type RecordLock } from './locked-records.ts';
 
@@ -37,6 +37,8 @@ export class ShareDelivery<K, V> {
   readonly brokerId: number;
   readonly sizeBytes: number;
   readonly start: ShareStartRuleOutput;
+  /** Whether one of the records is a suspect that another crash would make a dead letter. */
+  readonly isLastChance: boolean;
   readonly #options: ShareDeliveryOptions<K, V>;
   /** Index of the range in `acquired` with the next record to read. */
   #at = 0;
@@ -54,6 +56,7 @@ export class ShareDelivery<K, V> {
     this.#next = options.acquired[0]?.firstOffset ?? Infinity;
     for (const { firstOffset, lastOffset } of options.acquired)
       this.#recordCount += lastOffset + 1 - firstOffset;
+    this.isLastChance = this.start === 'SHARE_START_RULE_ALONE' && this.#hasLastAttempt();
   }
 
   /** Number of records that are still to be read. */
@@ -114,6 +117,20 @@ export class ShareDelivery<K, V> {
   /** Removes and returns all records that have not been read. */
   takeRest(): readonly LockedRecords[] {
     return this.#skipTo(Infinity);
+  }
+
+  /** It reads the records, because a job can have its own number of attempts. */
+  #hasLastAttempt(): boolean {
+    const { acquired, batches, locked } = this.#options;
+    const cursor = this.#open(batches);
+    for (let at = 0; at < acquired.length && cursor.next();) {
+      while (at < acquired.length && acquired[at]!.lastOffset < cursor.offset) at += 1;
+      const range = acquired[at];
+      if (range === undefined || cursor.offset < range.firstOffset) continue;
+      if (range.deliveryCount >= (jobOptionsOf(cursor.headers())?.attempts ?? locked.deliveryLimit))
+        return true;
+    }
+    return false;
   }
 
   #open(batches: Uint8Array): RecordCursor {

@@ -7,11 +7,12 @@
 // 2. The broker flags the consumer's records as suspects.
 // 3. The next consumer starts a suspect only after the broker has stored the start, so every further crash
 //    counts.
+// 4. A suspect on its last attempt runs beside no other suspect, so that it does not die of their crashes.
 import { DeadlineTimer, type Clock } from '@tidemark/core';
 import type { ShareStartRuleOutput } from '@tidemark/messages';
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { Acknowledger } from './acknowledger.ts';
-import type { DeliveredRecord } from './delivery.ts';
+import type { DeliveredRecord, ShareDelivery } from './delivery.ts';
 import type { LockedRecords } from './locked-records.ts';
 
 export interface JobStartReporterOptions {
@@ -26,6 +27,13 @@ export interface JobStartReporterOptions {
   readonly inProgress: () => number;
   /** Called when the application may be able to take a record that it could not take before. */
   readonly onUpdate: () => void;
+}
+
+type StartRule = Pick<ShareDelivery<unknown, unknown>, 'isLastChance' | 'start'>;
+
+interface Suspect extends StartRule {
+  /** The monotonic time from which a record with the rule `ALONE` no longer blocks others with that rule. */
+  aloneUntilMs: number;
 }
 
 interface Starting<K, V> {
@@ -50,7 +58,8 @@ const TAKE_MS = 100;
 
 /**
  * Records that are suspected of causing repeated crashes run one at a time. Once such a record has run for
- * this fraction of the lock duration, it is assumed to be merely a long job, and the next one may start.
+ * this fraction of the lock duration, it is assumed to be merely a long job, and the next one may start. That
+ * does not apply to last attempts.
  */
 const ALONE_PART = 1 / 3;
 
@@ -60,12 +69,8 @@ export class JobStartReporter<K, V> {
   readonly #timer: DeadlineTimer;
   #unreported: LockedRecords[] = [];
   #starting: Starting<K, V> | undefined;
-  /**
-   * The running record with the start rule `ALONE`. No other record with that rule starts while this is set.
-   */
-  #alone: LockedRecords | undefined;
-  /** The monotonic time from which the record in `#alone` no longer blocks other suspects. */
-  #aloneUntilMs = Infinity;
+  /** The suspects that are starting or running. */
+  readonly #suspects = new Map<LockedRecords, Suspect>();
   /**
    * Whether starts are reported without delay. A rate limit needs this, because it counts a record from the
    * report of its start.
@@ -96,31 +101,39 @@ export class JobStartReporter<K, V> {
   }
 
   /** Whether records with this rule have to wait for another suspect. */
-  isBlocked(rule: ShareStartRuleOutput): boolean {
-    return (isSuspect(rule) && this.#starting !== undefined) || this.waitsForJob(rule);
+  isBlocked(rule: StartRule): boolean {
+    return (isSuspect(rule.start) && this.#starting !== undefined) || this.waitsForJob(rule);
   }
 
   /**
    * Whether records with this start rule must wait for a running suspect to end. These waiting records do not
    * count against the fetch limit, so that they do not crowd out other jobs.
    */
-  waitsForJob(rule: ShareStartRuleOutput): boolean {
-    return this.#alone !== undefined && rule === 'SHARE_START_RULE_ALONE';
+  waitsForJob({ start, isLastChance }: StartRule): boolean {
+    if (!isSuspect(start)) return false;
+    for (const running of this.#suspects.values()) {
+      if (isLastChance || running.isLastChance) return true;
+      if (isAlone(start) && isAlone(running.start) && this.#nowMs < running.aloneUntilMs) return true;
+    }
+    return false;
   }
 
   /**
    * Registers the start of a record, and returns the record if it can run at once. For a suspect, the broker
    * must store the start first, so this returns undefined and `takeConfirmed` returns the record later.
    */
-  begin(delivered: DeliveredRecord<K, V>, rule: ShareStartRuleOutput): DeliveredRecord<K, V> | undefined {
-    if (isSuspect(rule)) {
-      if (rule === 'SHARE_START_RULE_ALONE') [this.#alone, this.#aloneUntilMs] = [delivered.locked, Infinity];
+  begin(
+    delivered: DeliveredRecord<K, V>,
+    { start, isLastChance }: StartRule,
+  ): DeliveredRecord<K, V> | undefined {
+    if (isSuspect(start)) {
+      this.#suspects.set(delivered.locked, { start, isLastChance, aloneUntilMs: Infinity });
       void this.#confirm(delivered);
       return undefined;
     }
     const { runsJobsRemotely } = this.#options;
     if (runsJobsRemotely === true && !this.isUrgent) return delivered;
-    if (rule === 'SHARE_START_RULE_REPORT') {
+    if (start === 'SHARE_START_RULE_REPORT') {
       if (this.#unreported.push(delivered.locked) === 1)
         this.#reportTimer.setAt(this.#nowMs + (this.isUrgent ? 0 : REPORT_MS));
     }
@@ -132,25 +145,25 @@ export class JobStartReporter<K, V> {
     if (starting?.isConfirmed !== true) return undefined;
     this.#starting = undefined;
     const { locked } = starting.suspect;
-    if (locked === this.#alone) {
-      this.#aloneUntilMs = this.#nowMs + ALONE_PART * locked.lockMs;
-      this.#timer.setAt(this.#aloneUntilMs);
+    const suspect = this.#suspects.get(locked);
+    if (suspect !== undefined) {
+      suspect.aloneUntilMs = this.#nowMs + ALONE_PART * locked.lockMs;
+      this.#timer.setAt(suspect.aloneUntilMs);
     }
     return starting.suspect;
   }
 
-  /**
-   * Called when a job is acknowledged or lost. Unblocks the next suspect if the one that had to run alone is
-   * done.
-   */
+  /** Called when a job is acknowledged or lost. Unblocks the suspects that have waited for it. */
   jobEnded(): void {
-    const alone = this.#alone;
-    if (alone === undefined) return;
-    const untilMs = Math.min(alone.lockedUntilMs, this.#aloneUntilMs);
-    if (alone.hasResult === true || untilMs <= this.#nowMs) {
-      this.#alone = undefined;
-      this.#options.onUpdate();
-    } else this.#timer.setAt(untilMs);
+    if (this.#suspects.size === 0) return;
+    const { size } = this.#suspects;
+    const nowMs = this.#nowMs;
+    for (const [locked, { aloneUntilMs }] of this.#suspects) {
+      const { hasResult, lockedUntilMs } = locked;
+      if (hasResult === true || lockedUntilMs <= nowMs) this.#suspects.delete(locked);
+      else this.#timer.setAt(Math.min(lockedUntilMs, aloneUntilMs > nowMs ? aloneUntilMs : Infinity));
+    }
+    if (this.#suspects.size < size) this.#options.onUpdate();
   }
 
   /**
@@ -161,7 +174,7 @@ export class JobStartReporter<K, V> {
     this.#timer.cancel();
     this.#report();
     this.#release();
-    this.#alone = undefined;
+    this.#suspects.clear();
   }
 
   get #nowMs(): number {
@@ -187,7 +200,7 @@ export class JobStartReporter<K, V> {
       // release could wrongly end a later delivery.
       if (error === undefined) this.#release();
       this.#starting = undefined;
-      if (this.#alone === suspect.locked) this.#alone = undefined;
+      this.#suspects.delete(suspect.locked);
     }
     onUpdate();
   }
@@ -214,5 +227,7 @@ export class JobStartReporter<K, V> {
   }
 }
 
+const isAlone = (rule: ShareStartRuleOutput): boolean => rule === 'SHARE_START_RULE_ALONE';
+
 export const isSuspect = (rule: ShareStartRuleOutput): boolean =>
-  rule === 'SHARE_START_RULE_CONFIRM' || rule === 'SHARE_START_RULE_ALONE';
+  rule === 'SHARE_START_RULE_CONFIRM' || isAlone(rule);

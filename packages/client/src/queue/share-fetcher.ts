@@ -170,12 +170,12 @@ export class ShareFetcher<K, V> {
     for (const delivery of this.#deliveries) {
       // Check the deadline here too, because the timer is late if the application has blocked the event loop.
       if (delivery.staleAtMs <= nowMs) this.#releaseStale(delivery);
-      if (this.#starts.isBlocked(delivery.start)) continue;
+      if (this.#starts.isBlocked(delivery)) continue;
       const next = this.#nextUnexpired(delivery, nowMs - delivery.receivedAtMs);
       if (delivery.recordCount === 0) this.#deliveries.delete(delivery);
       if (next === undefined) continue;
       this.#expectProgress(nowMs);
-      return this.#starts.begin(next, delivery.start);
+      return this.#starts.begin(next, delivery);
     }
     return undefined;
   }
@@ -236,8 +236,8 @@ export class ShareFetcher<K, V> {
 
   get #recordCount(): number {
     let records = this.#starts.recordCount;
-    for (const { recordCount, start } of this.#deliveries)
-      if (!this.#starts.waitsForJob(start)) records += recordCount;
+    for (const delivery of this.#deliveries)
+      if (!this.#starts.waitsForJob(delivery)) records += delivery.recordCount;
     return records;
   }
 
@@ -359,7 +359,7 @@ export class ShareFetcher<K, V> {
     let [records, bytes] = [0, 0];
     for (const delivery of this.#deliveries) {
       if (delivery.brokerId !== id) continue;
-      if (!this.#starts.waitsForJob(delivery.start)) records += delivery.recordCount;
+      if (!this.#starts.waitsForJob(delivery)) records += delivery.recordCount;
       bytes += delivery.sizeBytes;
     }
     const spareBytes = demand?.spareBytes ?? Infinity;
@@ -538,7 +538,7 @@ export class ShareFetcher<K, V> {
       else {
         // Release the records to other consumers, and pause fetching because the application is busy. Do not
         // pause if the records only waited for a suspect, because the application may then be idle.
-        this.#isPaused ||= !this.#starts.isBlocked(delivery.start);
+        this.#isPaused ||= !this.#starts.isBlocked(delivery);
         this.#releaseStale(delivery);
       }
     }

@@ -188,3 +188,41 @@ describe('a lock that expires @extended', () => {
       await fixture.until(async () => (await queue.counts()).dead === 1);
     }));
 });
+
+describe('a job that crashes its worker', () => {
+  for (const [attempts, crashMs, neighborMs] of [
+    [2, 0, 500],
+    [3, 0, 500],
+    [3, 300, 2 * LOCK_MS],
+    [3, LOCK_MS / 2, 2 * LOCK_MS],
+  ] as const)
+    it(`after ${crashMs} ms dies alone, with ${attempts} attempts and neighbors of ${neighborMs} ms${attempts === 2 ? '' : ' @extended'}`, () =>
+      ClientFixture.run(
+        async (fixture) => {
+          const queue = await prepare(fixture, 5);
+          await queue.add('neighbor', { attempts });
+          const startWorker = (round: number): void => {
+            const worker = fixture.process(`worker ${round}`);
+            const handler = async ({ data }: QueueJob<string>): Promise<void> => {
+              if (data !== 'crash') return worker.pause(neighborMs);
+              if (crashMs > 0) await worker.pause(crashMs);
+              worker.kill();
+              startWorker(round + 1);
+              await worker.pause(1);
+            };
+            queueIn(worker).process(handler, { concurrency: 10 });
+          };
+          startWorker(1);
+          await fixture.until(async () => (await queue.counts()).active === 2);
+          await queue.add('neighbor', { attempts });
+          await fixture.pause(200);
+          await queue.add('crash', { attempts });
+          await fixture.until(async () => {
+            const { waiting, active, retrying } = await queue.counts();
+            return waiting + active + retrying === 0;
+          });
+          expect((await queue.list('dead')).map(({ data }) => data)).to.deep.equal(['crash']);
+        },
+        { maxEvents: 2_000_000 },
+      ));
+});
