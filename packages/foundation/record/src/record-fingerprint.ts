@@ -11,10 +11,13 @@ export function fingerprintRecord(seed: number, key: Uint8Array | null, id: Uint
   let a = mix(seed);
   let b = mix(a + (key?.length ?? -1));
   let c = mix(b + id.length);
-  // Each step is reversible, and spreads the byte over all three words.
+  // Each step is reversible, and spreads four bytes over all three words. Missing bytes count as 0,
+  // which is unambiguous because the lengths are hashed too.
   for (const bytes of [key ?? NO_KEY, id]) {
-    for (let at = 0; at < bytes.length; at++) {
-      a = mix((a ^ bytes[at]!) + c);
+    for (let at = 0; at < bytes.length; at += 4) {
+      let word = 0;
+      for (let end = Math.min(at + 4, bytes.length); end > at;) word = (word << 8) | bytes[--end]!;
+      a = mix((a ^ word) + c);
       b = mix(b + a);
       c = mix(c + b);
     }

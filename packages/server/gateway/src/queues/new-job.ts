@@ -6,7 +6,13 @@ import type { AddOptions } from '@tidemark/client';
 import { ownHeaders } from '@tidemark/client/internal';
 import { encodeUtf8 } from '@tidemark/core';
 import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
-import { MAX_DELAY_MS, MAX_JOB_ATTEMPTS, MAX_JOB_DURATION_MS, validateJobId } from '@tidemark/record';
+import {
+  MAX_DELAY_MS,
+  MAX_JOB_ATTEMPTS,
+  MAX_JOB_DURATION_MS,
+  validateJobId,
+  type RecordHeader,
+} from '@tidemark/record';
 import { invalidRequest } from '../invalid-request.ts';
 
 /** Estimated memory overhead of each pending job and of each header, on top of their content. */
@@ -36,15 +42,16 @@ export function toAddOptions(job: NewJobOutput, retryHeader?: string): AddOption
     delay: delayMs,
     debounce: job.debounceMs,
     at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
-    headers: toHeaders(headersWithRetryId(job, retryHeader)),
+    headers: headersWithRetryId(job, retryHeader),
   };
 }
 
-function headersWithRetryId({ retryId, headers }: NewJobOutput, key?: string): readonly HeaderOutput[] {
+function headersWithRetryId({ retryId, headers: given }: NewJobOutput, key?: string): AddOptions['headers'] {
+  const headers = toHeaders(given);
   if (retryId === '') return headers;
   const reason = validateJobId(retryId);
   if (reason !== undefined) throw invalidRequest(`retry_id ${reason}`);
-  return key === undefined ? headers : [...headers, { key, value: encodeUtf8(retryId) }];
+  return key === undefined ? headers : [...(headers ?? []), { key, value: encodeUtf8(retryId) }];
 }
 
 function checkTimes(job: NewJobOutput): void {
@@ -69,7 +76,7 @@ function checkTimes(job: NewJobOutput): void {
  * Converts the headers of a request for the client library. Throws INVALID_REQUEST for a reserved header,
  * which the library would silently drop.
  */
-export function toHeaders(given: readonly HeaderOutput[]): AddOptions['headers'] {
+export function toHeaders(given: readonly HeaderOutput[]): readonly RecordHeader[] | undefined {
   if (given.length === 0) return undefined;
   const headers = given.map(({ key, value }) => ({ key, value: value ?? null }));
   const kept = ownHeaders(headers);
