@@ -1,9 +1,11 @@
 // The calls of QueueService that wait: they end with their callers, and show that they are alive.
 import { expect } from 'chai';
 import { queueService } from '@tidemark/grpc';
-import { ClientFixture } from '@tidemark/simulation/fixtures';
+import type { NewJob } from '@tidemark/messages';
+import { ClientFixture, range } from '@tidemark/simulation/fixtures';
 
 const LONG = { timeoutMs: 60_000 };
+const SERVER = { hasDefaultTimeouts: true };
 
 async function fullQueue(fixture: ClientFixture) {
   const connection = fixture.process('gateway-caller').options.transport!(fixture.network.addresses[0]!);
@@ -40,15 +42,44 @@ describe('a call of QueueService', () => {
       ]);
     }));
 
+  it('fails only the jobs that are invalid, too large or beyond the limit of the queue @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const connection = await fullQueue(fixture);
+      await fixture.configureTopic('jobs', { 'max.message.bytes': '700' });
+      await fixture.admin.queues.alter('jobs', { maxBacklog: { jobs: 4 } });
+      const add = async (given: NewJob[]) => {
+        const jobs = given.map((job, at) => ({ ...job, retryId: `${given.length}-${at}` }));
+        const { results } = await connection.unary(queueService.AddJobs, { queue: 'jobs', jobs }, LONG);
+        return results.map(({ error }) => error?.name ?? 'added');
+      };
+      const startMs = fixture.nowMs;
+      const mixed = await add([{}, { priority: 10 }, { data: new Uint8Array(800) }, {}]);
+      expect(mixed).to.deep.equal(['added', 'INVALID_REQUEST', 'MESSAGE_TOO_LARGE', 'added']);
+      expect(fixture.nowMs - startMs).to.be.below(1_000);
+      expect(await add([{}, {}])).to.deep.equal(['added', 'THROTTLING_QUOTA_EXCEEDED']);
+    }, SERVER));
+
+  it('confirms the jobs of other partitions if a leader does not respond @extended', () =>
+    ClientFixture.run(async (fixture) => {
+      const [own, other] = fixture.network.addresses;
+      const connection = fixture.process('gateway-caller').options.transport!(own!);
+      await fixture.admin.queues.create('jobs', { partitions: 3 });
+      await fixture.pause(500);
+      fixture.network.cutForwarding(own!, other!);
+      const jobs = range(12).map((at) => ({ retryId: `${at}` }));
+      const { results } = await connection.unary(queueService.AddJobs, { queue: 'jobs', jobs }, LONG);
+      expect([...new Set(results.map(({ error }) => error?.retriable ?? 'added'))]).to.have.members([
+        'added',
+        true,
+      ]);
+    }, SERVER));
+
   it('names its own time limit when it gives up @extended', () =>
-    ClientFixture.run(
-      async (fixture) => {
-        const connection = await fullQueue(fixture);
-        const added = connection.unary(queueService.AddJobs, { queue: 'jobs', jobs: [{}] }, LONG);
-        expect(await added.catch(String)).to.contain('within the 30000 ms');
-      },
-      { hasDefaultTimeouts: true },
-    ));
+    ClientFixture.run(async (fixture) => {
+      const connection = await fullQueue(fixture);
+      const added = connection.unary(queueService.AddJobs, { queue: 'jobs', jobs: [{}] }, LONG);
+      expect(await added.catch(String)).to.contain('within the 30000 ms');
+    }, SERVER));
 
   it('sends heartbeats while it waits for a job, and reports a cancellation as its end', () =>
     ClientFixture.run(async (fixture) => {
