@@ -218,7 +218,9 @@ export class TransactionWriter {
  * Whether a failed attempt should be retried from the buffered records. That includes deadlocks: if two
  * transactions wait for each other's job IDs, the broker aborts one of them.
  */
-function canRepeat({ writes, timeouts }: Commit, error: unknown): boolean {
+function canRepeat({ writes, timeouts, hasRequestedCommit }: Commit, error: unknown): boolean {
+  // The transaction of a fenced producer may have been committed.
+  if (error instanceof ProducerFenced && hasRequestedCommit) return false;
   // Retry a flow after any interruption, because a failover can take longer than the transaction's timeout.
   if (writes.some(isInFlow) && withCause(error).some(isInterruption)) return true;
   // Retry after missed heartbeats, unless the producer was fenced. Its transaction may then have been
