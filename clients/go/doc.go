@@ -5,5 +5,6 @@
 // temporary failures, moves to another broker when one stops responding, and resumes its streams there.
 //
 // Every pointer to options can be nil, and a zero field selects its default. All types are safe for
-// concurrent use, unless they say otherwise. README.md has complete programs.
+// concurrent use, unless they say otherwise. README.md has complete programs, and the package tidemarktest helps
+// with tests.
 package tidemark

@@ -15,11 +15,12 @@ const VENV = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 't
 export const PYTHON = join(VENV, 'bin/python');
 /** Python imports the library from its sources, so a test never runs an outdated copy. */
 export const PYTHON_VARIABLES = { PYTHONPATH: join(CLIENTS, 'python/src'), PYTHONUNBUFFERED: '1' };
+export const GO_VARIABLES = { CGO_ENABLED: '0', GOPROXY: 'off', GOTOOLCHAIN: 'local' };
 
 export type LibraryLanguage = 'python' | 'go';
 
 export function go(cwd: string, ...args: readonly string[]): Promise<unknown> {
-  const env = { ...process.env, CGO_ENABLED: '0', GOPROXY: 'off', GOTOOLCHAIN: 'local' };
+  const env = { ...process.env, ...GO_VARIABLES };
   return promisify(execFile)('go', args, { cwd, env });
 }
 

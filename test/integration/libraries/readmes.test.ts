@@ -4,6 +4,7 @@
 //   <!-- ten lines -->                    it has at most ten lines
 //   <!-- runs until it prints: TEXT -->   it gets SIGTERM after this output
 //   <!-- runs in the background -->       it gets SIGTERM after the last program
+//   <!-- a web service -->                it must be healthy, and run the job of a request (Go)
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -13,15 +14,20 @@ import { QUICK_COORDINATORS } from '../../clients/proxied-broker.ts';
 import {
   buildProgram,
   CLIENTS,
+  GO_VARIABLES,
   hasClientTools,
   PYTHON,
   PYTHON_VARIABLES,
   type LibraryLanguage,
 } from '../../clients/toolchains.ts';
 import { needs } from '../../requirements.ts';
-import { startServer, type ServerProcess } from '../start-server.ts';
+import { CLI, startServer, type ServerProcess } from '../start-server.ts';
 
 const GO_BOILERPLATE = /^package main$|^import \([^)]*\)|^\t+if err != nil \{\n.*\n\t+\}$/gm;
+const TEST_RUNNERS = {
+  python: { file: 'test_app.py', command: [PYTHON, '-m', 'pytest'], variables: PYTHON_VARIABLES },
+  go: { file: 'main_test.go', command: ['go', 'test'], variables: GO_VARIABLES },
+} as const;
 
 function programsOf(language: LibraryLanguage): { comments: string; code: string }[] {
   const readme = readFileSync(join(CLIENTS, language, 'README.md'), 'utf8');
@@ -57,14 +63,23 @@ describe('the README of the library', () => {
     expect(service.stderr).to.contain('Application shutdown complete').and.not.contain('Traceback');
   }
 
-  /** Runs Python tests beside the program that comes before them, which they import. */
-  async function runPytest(code: string, directory: string): Promise<void> {
-    writeFileSync(join(directory, 'test_app.py'), code);
-    const command = `'${process.execPath}' '${join(CLIENTS, '../packages/cli/dist/main.js')}'`;
-    const variables = { ...PYTHON_VARIABLES, TIDEMARK_COMMAND: command };
-    const pytest = new Program([PYTHON, '-m', 'pytest'], directory, variables);
-    started.push(pytest);
-    expect(await pytest.end(), pytest.lines.join('\n')).to.equal(0);
+  /** Runs tests beside the program that comes before them, which they import. */
+  async function runTests(language: LibraryLanguage, code: string, directory: string): Promise<void> {
+    const { file, command, variables } = TEST_RUNNERS[language];
+    writeFileSync(join(directory, file), code);
+    const TIDEMARK_COMMAND = `'${process.execPath}' '${CLI}'`;
+    const tests = new Program(command, directory, { ...variables, TIDEMARK_COMMAND });
+    started.push(tests);
+    expect(await tests.end(), tests.lines.join('\n') + tests.stderr).to.equal(0);
+  }
+
+  async function tryGoService(service: Program): Promise<void> {
+    const url = () => /running on (\S+) /.exec(service.stderr)?.[1];
+    await service.until(() => url() !== undefined);
+    await fetch(`${url()!}/signups?to=ann`, { method: 'POST' });
+    await service.until(() => service.lines.includes('sent to ann'));
+    expect(await (await fetch(`${url()!}/health`)).text()).to.equal('ok\n');
+    expect(await service.end('SIGTERM'), service.stderr).to.equal(0);
   }
 
   for (const language of ['python', 'go'] as const) {
@@ -84,14 +99,16 @@ describe('the README of the library', () => {
       server = await startServer({ settings: QUICK_COORDINATORS });
       const background: Program[] = [];
       for (const [at, { comments, code }] of programsOf(language).entries()) {
-        if (code.includes('pytest_plugins')) {
-          await runPytest(code, join(folder, `${at - 1}`));
+        if (/pytest_plugins|"testing"/.test(code)) {
+          await runTests(language, code, join(folder, `${at - 1}`));
           continue;
         }
         const directory = join(folder, `${at}`);
         const start = await buildProgram(
           language,
-          code.replaceAll(/(127\.0\.0\.1|localhost):9290/g, server.address),
+          code
+            .replaceAll(/(127\.0\.0\.1|localhost):9290/g, server.address)
+            .replace('"localhost:8080"', '"127.0.0.1:0"'),
           directory,
         );
         if (code.includes('FastAPI(')) {
@@ -100,6 +117,10 @@ describe('the README of the library', () => {
         }
         const program = start();
         started.push(program);
+        if (comments.includes('a web service')) {
+          await tryGoService(program);
+          continue;
+        }
         const awaited = /runs until it prints: (.*) -->/.exec(comments)?.[1];
         if (awaited !== undefined)
           await program.until(() => program.lines.some((line) => line.includes(awaited)));
