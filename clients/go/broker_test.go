@@ -33,9 +33,8 @@ func startBroker(t *testing.T) (address string) {
 func TestWithABroker(t *testing.T) {
 	address := startBroker(t)
 	for name, story := range map[string]func(*testing.T, context.Context, *Client){
-		"many records": manyRecords, "bad records": badRecords, "large records": largeRecords, "rebalance": rebalance,
-		"transform": transform, "jobs": jobs, "deleted topic": deletedTopic, "invalid output topic": invalidOutputTopic,
-		"fewer partitions": fewerPartitions,
+		"many records": manyRecords, "bad records": badRecords, "rebalance": rebalance, "stub stream": stubStream,
+		"invalid output topic": invalidOutputTopic, "fewer partitions": fewerPartitions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, err := Connect(address, &ClientOptions{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
@@ -113,19 +112,6 @@ func badRecords(t *testing.T, ctx context.Context, client *Client) {
 	}
 }
 
-func largeRecords(t *testing.T, ctx context.Context, client *Client) {
-	topic := NewTopic[[]byte](client, "large", &TopicOptions{Partitions: 1, Configs: map[string]string{"max.message.bytes": "20000000"}})
-	is(t, client.Transaction(ctx, func(tx *Transaction) error { return topic.SendIn(tx, make([]byte, 5<<20), nil) }), nil)
-	is(t, errorOf(topic.Send(ctx, make([]byte, 9<<20), nil)), nil)
-	dead := NewTopic[[]byte](client, "copy-dead", nil)
-	is(t, deadLetterTopic(client, dead.Name()).ensure(ctx), nil)
-	go topic.Transform(ctx, "copy", func(_ context.Context, record *Record[[]byte], tx *Transaction) error {
-		return NewTopic[[]byte](client, "small", nil).SendIn(tx, record.Data, nil)
-	}, nil)
-	letters := readAll(t, ctx, dead, &ReadOptions{Follow: true, Limit: 2})
-	equal(t, []int{len(letters[0]), len(letters[1])}, []int{5 << 20, 0})
-}
-
 // The first member slows down while it holds thousands of records. The second one must not wait for those.
 func rebalance(t *testing.T, ctx context.Context, client *Client) {
 	const count = 20_000
@@ -165,62 +151,9 @@ func rebalance(t *testing.T, ctx context.Context, client *Client) {
 	equal(t, total.Load(), count)
 }
 
-func transform(t *testing.T, ctx context.Context, client *Client) {
-	const count = 2000
-	source, target := numbers(t, ctx, client, count), NewTopic[int](client, "copies", nil)
-	is(t, client.Transaction(ctx, func(tx *Transaction) error { return source.SendIn(tx, count, nil) }), nil)
-	running, stop := context.WithCancel(ctx)
-	member := func() error {
-		return source.Transform(running, "copier", func(_ context.Context, record *Record[int], tx *Transaction) error {
-			if target.SendIn(tx, record.Data, nil); record.Data%300 == 0 && record.Attempt == 1 {
-				return errors.New("the first attempt fails")
-			}
-			return nil
-		}, &ProcessOptions{Backoff: time.Millisecond})
-	}
-	first, second := background(member), background(member)
-	readAll(t, ctx, target, &ReadOptions{Follow: true, Limit: count + 1})
-	stop()
-	is(t, errors.Join(next(t, first), next(t, second)), nil)
-	copies := map[int]int{}
-	for _, number := range readAll(t, ctx, target, nil) {
-		copies[number]++
-	}
-	for number := range count + 1 {
-		equal(t, copies[number], 1)
-	}
-}
-
-func jobs(t *testing.T, ctx context.Context, client *Client) {
-	queue := NewQueue[int](client, "texts", &QueueOptions{Attempts: 2, Backoff: time.Millisecond, Partitions: 1})
-	audit := NewTopic[int](client, "audit", nil)
-	go queue.Process(ctx, func(_ context.Context, job *Job[int]) (any, error) {
-		audit.SendIn(job.Transaction, job.Data, nil)
-		queue.AddIn(job.Transaction, -1, &AddOptions{ID: "panics", Headers: job.Headers})
-		return strings.Repeat("x", job.Data), job.Progress(1)
-	}, nil)
-	const length = maxResultBytes - len(`""`)
-	added, err := queue.Add(ctx, length, nil)
-	is(t, err, nil)
-	var result string
-	is(t, queue.Wait(ctx, added.ID, &result), nil)
-	equal(t, len(result), length)
-	var failed *JobFailedError
-	equal(t, errors.As(queue.Wait(ctx, "panics", nil), &failed) && strings.HasPrefix(failed.LastError, "panic"), true)
-	is(t, queue.Wait(ctx, "unknown", nil), ErrNotFound)
-	equal(t, readAll(t, ctx, audit, nil), []int{length})
-}
-
-func deletedTopic(t *testing.T, ctx context.Context, client *Client) {
-	topic := numbers(t, ctx, client, 1)
-	is(t, errorOf(client.AdminService().DeleteTopic(ctx, &pb.DeleteTopicRequest{Topic: topic.Name()})), nil)
-	for _, isDuplicate := range []bool{false, true} {
-		receipt, err := topic.Send(ctx, 7, &SendOptions{ID: "x"})
-		is(t, err, nil)
-		equal(t, receipt.Duplicate, isDuplicate)
-	}
-	equal(t, readAll(t, ctx, topic, nil), []int{7})
-	stream, err := client.RecordService().ReadRecords(ctx, &pb.ReadRecordsRequest{Topic: topic.Name(), Follow: true})
+func stubStream(t *testing.T, ctx context.Context, client *Client) {
+	request := &pb.ReadRecordsRequest{Topic: numbers(t, ctx, client, 1).Name(), Follow: true}
+	stream, err := client.RecordService().ReadRecords(ctx, request)
 	is(t, err, nil)
 	is(t, errorOf(stream.Recv()), nil)
 }

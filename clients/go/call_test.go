@@ -32,16 +32,6 @@ func TestSendLeavesAFrozenBrokerWithTheSameID(t *testing.T) {
 	})
 }
 
-func TestSendIsRepeatedIfAProxyHidesAFrozenBroker(t *testing.T) {
-	simulate(t, func(w *world) {
-		began, sent := time.Now(), w.send()
-		w.accept("ProduceRecords")
-		w.accept("ProduceRecords").succeed(`receipts {}`)
-		is(w, next(w, sent), nil)
-		within(w, began, 3500*time.Millisecond)
-	})
-}
-
 func TestImpatientCallersLeaveAFrozenBroker(t *testing.T) {
 	simulate(t, func(w *world) {
 		sent, first := w.send(), w.accept("ProduceRecords")

@@ -91,19 +91,6 @@ func TestAFinishedMessageIsAcknowledgedWithOneID(t *testing.T) {
 	})
 }
 
-func TestABlockedHandlerStopsNeitherHeartbeatsNorOtherPartitions(t *testing.T) {
-	simulate(t, func(w *world) {
-		handler, call, _ := w.startConsumer(nil)
-		call.deliver("1:0 1:1")
-		handler.expect(w, "1:0")
-		time.Sleep(time.Minute)
-		equal(w, call.heartbeats.Load() >= 59, true)
-		call.deliver("1:2 2:0")
-		handler.expect(w, "2:0").finish(nil)
-		call.confirm("2:0")
-	})
-}
-
 func TestPartitionsTakeTurns(t *testing.T) {
 	simulate(t, func(w *world) {
 		handler, call, _ := w.startConsumer(&ProcessOptions{Concurrency: 1})

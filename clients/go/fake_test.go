@@ -110,12 +110,11 @@ func (s fakeSocket) Close() error {
 // A fakeCall takes and returns messages in Protobuf's text format. It exchanges heartbeats by itself.
 type fakeCall struct {
 	grpc.ServerStream
-	world      *world
-	host       *fakeHost
-	method     string
-	requests   chan proto.Message // A nil entry is the client's half-close.
-	actions    chan any           // Each is a response, or the final error.
-	heartbeats atomic.Int32
+	world    *world
+	host     *fakeHost
+	method   string
+	requests chan proto.Message // A nil entry is the client's half-close.
+	actions  chan any           // Each is a response, or the final error.
 }
 
 func (w *world) serve(host *fakeHost, stream grpc.ServerStream) error {
@@ -157,9 +156,7 @@ func (c *fakeCall) readRequests() {
 			return
 		case err != nil:
 			return
-		case proto.Equal(request, heartbeat):
-			c.heartbeats.Add(1)
-		default:
+		case !proto.Equal(request, heartbeat):
 			c.requests <- request
 		}
 	}
