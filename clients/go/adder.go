@@ -31,29 +31,34 @@ func (a *adders) add(ctx context.Context, client *Client, queue *declaration, jo
 		a.waiting = map[string][]*pendingJob{}
 	}
 	waiting, isBusy := a.waiting[queue.fullName]
-	a.waiting[queue.fullName] = append(waiting, pending)
+	if isBusy {
+		waiting = append(waiting, pending)
+	}
+	a.waiting[queue.fullName] = waiting
 	a.mu.Unlock()
 	if !isBusy {
-		go a.sendNext(client, queue)
+		a.send(client, queue, []*pendingJob{pending})
 	}
 	// A shared call that has ended with its callers knows neither their deadlines nor their causes.
-	if awaitClosed(ctx, pending.done) != nil || pending.err != nil && pending.isWithdrawn() {
+	if awaitClosed(ctx, pending.done) != nil || isBusy && pending.err != nil && pending.isWithdrawn() {
 		return AddResult{}, pending.interrupted()
 	}
 	return pending.result, pending.err
 }
 
-// sendNext makes one call with the waiting jobs, and then lets the next call begin.
-func (a *adders) sendNext(client *Client, queue *declaration) {
-	jobs := a.take(queue.fullName)
-	if len(jobs) == 0 {
-		return
+// send makes one call, and then lets the next one begin. The call for a lone job ends with its context, so it can
+// run on the goroutine of that job's caller.
+func (a *adders) send(client *Client, queue *declaration, jobs []*pendingJob) {
+	sendNext := func() {
+		if next := a.take(queue.fullName); len(next) > 0 {
+			go a.send(client, queue, next)
+		}
 	}
-	next := time.AfterFunc(maxAddWait, func() { a.sendNext(client, queue) })
+	overdue := time.AfterFunc(maxAddWait, sendNext)
 	ctx, cancel := sharedContext(jobs)
 	defer cancel()
-	if (&addCall{client: client, queue: queue, jobs: jobs}).run(ctx); next.Stop() {
-		go a.sendNext(client, queue)
+	if (&addCall{client: client, queue: queue, jobs: jobs}).run(ctx); overdue.Stop() {
+		sendNext()
 	}
 }
 

@@ -12,7 +12,6 @@
 package tidemark
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -93,7 +92,10 @@ func (t *turn) call(ctx context.Context, began time.Time) (continues bool) {
 			return
 		}
 		// A handler whose context has ended may have returned early, so its success does not count.
-		if t.failure = cmp.Or(err, context.Cause(ctx)); t.failure == nil {
+		if t.failure = err; err == nil && ctx.Err() != nil {
+			t.failure = context.Cause(ctx)
+		}
+		if t.failure == nil {
 			t.succeed(output)
 			continues = !t.isIsolated && time.Since(began) < maxTurnTime && t.output.sizeBytes < maxTurnBytes && t.take()
 		} else {
@@ -104,10 +106,12 @@ func (t *turn) call(ctx context.Context, began time.Time) (continues bool) {
 			t.end()
 		}
 	}()
-	output, err = t.consumer.client.callHandler(ctx,
-		func() *Incoming { return t.consumer.describe(records, attempt) },
-		func(ctx context.Context) (transactionContent, error) { return t.handler(ctx, records, attempt) })
-	return false
+	if client := t.consumer.client; client.hasMiddleware() {
+		output, err = client.callThroughMiddleware(ctx, t.consumer.describe(records, attempt), t.handler.with(records, attempt))
+	} else {
+		output, err = t.handler.with(records, attempt).guarded(ctx)
+	}
+	return false // The deferred function decides.
 }
 
 // take moves the records for the next call from the queue to the begun ones. It returns false if there are none.

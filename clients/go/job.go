@@ -134,12 +134,8 @@ func (q *Queue[T]) Process(ctx context.Context, handler func(context.Context, *J
 
 // handle runs one attempt. On success, the caller must report the outcome of the follow-ups to the observers.
 func (q *Queue[T]) handle(ctx context.Context, handler func(context.Context, *Job[T]) (any, error), delivered *pb.DeliveredJob, report *jobReport) (*pb.CompleteJob, observers, error) {
-	describe := func() *Incoming {
-		message := IncomingMessage{Key: delivered.Key, Headers: headersOf(delivered.Headers), JobID: delivered.Id}
-		return &Incoming{Source: q.name, IsJob: true, Attempt: int(delivered.Attempt), Messages: []IncomingMessage{message}}
-	}
 	var result []byte
-	content, err := q.client.callHandler(ctx, describe, func(ctx context.Context) (transactionContent, error) {
+	call := handlerCall(func(ctx context.Context) (transactionContent, error) {
 		job := &Job[T]{
 			ID: delivered.Id, Key: delivered.Key, Name: delivered.Name, Revision: int(delivered.Revision),
 			Headers: headersOf(delivered.Headers), Topic: q.client.options.shortName(delivered.Topic),
@@ -157,6 +153,15 @@ func (q *Queue[T]) handle(ctx context.Context, handler func(context.Context, *Jo
 			return err
 		})
 	})
+	var content transactionContent
+	var err error
+	if q.client.hasMiddleware() {
+		message := IncomingMessage{Key: delivered.Key, Headers: headersOf(delivered.Headers), JobID: delivered.Id}
+		incoming := &Incoming{Source: q.name, IsJob: true, Attempt: int(delivered.Attempt), Messages: []IncomingMessage{message}}
+		content, err = q.client.callThroughMiddleware(ctx, incoming, call)
+	} else {
+		content, err = call.guarded(ctx)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

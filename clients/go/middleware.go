@@ -73,7 +73,7 @@ func (o observers) unless(err error) observers {
 
 // beforeSend returns the headers to send. It also returns the observers with an error, which they must get.
 func (c *Client) beforeSend(ctx context.Context, given Outgoing) (_ Headers, watching observers, _ error) {
-	if len(c.options.Middleware) == 0 {
+	if !c.hasMiddleware() {
 		return given.Headers, nil, nil
 	}
 	message := given // Only this copy needs the heap.
@@ -96,14 +96,10 @@ func (c *Client) beforeSend(ctx context.Context, given Outgoing) (_ Headers, wat
 // A handlerCall decodes the data, calls the application's handler, and returns what its transaction has collected.
 type handlerCall func(context.Context) (transactionContent, error)
 
-// callHandler makes a call within the middleware. It turns panics into errors.
-func (c *Client) callHandler(ctx context.Context, describe func() *Incoming, handle handlerCall) (content transactionContent, err error) {
-	if len(c.options.Middleware) == 0 {
-		return handle.guarded(ctx)
-	}
-	return c.callThroughMiddleware(ctx, describe(), handle)
-}
+func (c *Client) hasMiddleware() bool { return len(c.options.Middleware) > 0 }
 
+// callThroughMiddleware makes a call within the middleware. It moves the call to the heap, so callers use
+// [handlerCall.guarded] if the client has none.
 func (c *Client) callThroughMiddleware(ctx context.Context, call *Incoming, handle handlerCall) (content transactionContent, err error) {
 	next := func(ctx context.Context) (err error) {
 		content.watching.report(errDiscarded) // Middleware can repeat the call, and only the last one counts.
@@ -122,6 +118,7 @@ func (c *Client) callThroughMiddleware(ctx context.Context, call *Incoming, hand
 	return content, nil
 }
 
+// guarded turns a panic into an error.
 func (handle handlerCall) guarded(ctx context.Context) (content transactionContent, err error) {
 	err = guarded(func() (err error) {
 		content, err = handle(ctx)

@@ -111,6 +111,10 @@ func (t *Topic[T]) Transform(ctx context.Context, group string, handler func(con
 // of the handler's transaction.
 type recordHandler func(ctx context.Context, records []*heldRecord, attempt int) (transactionContent, error)
 
+func (handle recordHandler) with(records []*heldRecord, attempt int) handlerCall {
+	return func(ctx context.Context) (transactionContent, error) { return handle(ctx, records, attempt) }
+}
+
 func consume[T any](ctx context.Context, topics []*Topic[T], group string, o ProcessOptions, isTransactional bool, handlerFor func(*Topic[T]) recordHandler) error {
 	if len(topics) == 0 {
 		return invalid("the list of topics is empty; pass at least one")
