@@ -294,11 +294,15 @@ func (c *consumer) join(joined *pb.ConsumerJoined) {
 
 // lose takes a record that the broker no longer counts as this consumer's. It matters if a turn has that record.
 func (c *consumer) lose(deliveryID []byte) {
-	if p := c.reporting(deliveryID); p != nil {
-		p.lose(func(each *heldRecord) bool { return slices.Contains(p.begun, each) })
-	} else if record := c.inherited[string(deliveryID)]; record != nil {
-		if p := c.partitions[partitionID{record.Topic, record.Partition}]; p != nil {
+	if record := c.inherited[string(deliveryID)]; record != nil {
+		p := c.partitions[partitionID{record.Topic, record.Partition}]
+		if p != nil && (slices.Contains(p.begun, record) || slices.Contains(p.queue, record)) {
+			// The new stream may already have delivered the record again, so the others stay.
 			p.lose(func(each *heldRecord) bool { return each == record })
+			return
 		}
+	}
+	if p := c.reporting(deliveryID); p != nil {
+		p.loseFrom(0)
 	}
 }

@@ -159,3 +159,14 @@ func TestAFailedWorkerIsUnhealthyUntilItIsReplaced(t *testing.T) {
 		equal(w, w.client.Workers(), []WorkerStatus{{Group: "g", Topics: []string{"t"}, State: WorkerStopped}})
 	})
 }
+
+func TestALostReportAlsoDropsTheRecordsBehindIt(t *testing.T) {
+	simulate(t, func(w *world) {
+		handler, call := w.startCountingConsumer("g", nil)
+		call.deliver("1:0 1:1")
+		handler.expect(w, "1:0 #1").finish(errors.New("no"))
+		call.respond(`lost {delivery_ids: "1:0"}`)
+		time.Sleep(time.Minute)
+		equal(w, len(handler), 0)
+	})
+}

@@ -122,7 +122,7 @@ func (c *consumer) revoke(p *partition) {
 func (c *consumer) dropIfRevoked(p *partition) {
 	if p.isRevoked {
 		p.forgetFailures()
-		if !p.isScheduled {
+		if !p.isScheduled && len(p.queue) == 0 {
 			delete(c.partitions, p.partitionID)
 		}
 	}
@@ -131,12 +131,14 @@ func (c *consumer) dropIfRevoked(p *partition) {
 func (c *consumer) enqueue(received *pb.ReceivedRecords) {
 	count := len(received.Records)
 	message := &heldMessage{id: received.DeliveryId, count: count, processed: make([][]byte, 0, count)}
+	held := make([]heldRecord, count)
 	var p *partition
-	for _, record := range received.Records {
+	for i, record := range received.Records {
+		held[i] = heldRecord{ReceivedRecord: record, message: message}
 		if p == nil || p.partitionID != (partitionID{record.Topic, record.Partition}) {
 			p = c.partition(record.Topic, record.Partition)
 		}
-		p.queue, p.isRecalled = append(p.queue, &heldRecord{ReceivedRecord: record, message: message}), false
+		p.queue, p.isRecalled = append(p.queue, &held[i]), false
 		c.schedule(p)
 	}
 }

@@ -43,3 +43,22 @@ func TestNeitherASlowLinkNorASlowLoopBreaksAStream(t *testing.T) {
 		is(w, next(w, done), nil)
 	})
 }
+
+func TestReadWaitsForACodecThatSaysLater(t *testing.T) {
+	simulate(t, func(w *world) {
+		began := time.Now()
+		topic := NewTopic[int](w.client, "t", &TopicOptions{Codec: Codec{Unmarshal: func([]byte, any) error {
+			if time.Since(began) < time.Minute {
+				return RetryAfter(time.Second, nil)
+			}
+			return nil
+		}}})
+		done := background(func() (err error) {
+			for _, err = range topic.Read(w.ctx, &ReadOptions{Limit: 1}) {
+			}
+			return err
+		})
+		w.accept("ReadRecords").respond(`records {records {value: "1"}}`)
+		is(w, next(w, done), nil)
+	})
+}
