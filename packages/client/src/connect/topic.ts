@@ -162,7 +162,8 @@ export class Topic<T = unknown> {
     options: TopicProcessOptions,
   ): Worker {
     const isOwn = (topic: unknown): boolean => topic instanceof Topic && topic.#clients === clients;
-    if (!Array.isArray(topics as unknown) || topics.length === 0 || !topics.every(isOwn)) {
+    const given: unknown = topics;
+    if (!Array.isArray(given) || given.length === 0 || !given.every(isOwn)) {
       const text = "topics must be a list of this client's topics, such as [tidemark.topic('orders')]";
       throw new TidemarkError('INVALID_REQUEST', text);
     }

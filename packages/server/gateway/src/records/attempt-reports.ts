@@ -100,8 +100,8 @@ export class AttemptReports {
     const oldestOffset = ledger?.oldestUnacknowledgedOffset ?? Infinity;
     if (ledger === undefined ? deliveries.earlier.has(id) : isDelivered && id.offset > oldestOffset) return;
     this.#waiting.delete(key);
-    if (isDelivered && id.offset === oldestOffset) this.#apply(ledger!, reports);
-    // The attempts of an acknowledged record no longer matter.
+    // The attempts of an acknowledged record no longer matter, so its reports count as stored.
+    if (isDelivered && id.offset === oldestOffset) this.#apply(ledger, reports);
     else this.#respond(reports, isDelivered || id.offset < (ledger?.committedOffset ?? 0));
   }
 

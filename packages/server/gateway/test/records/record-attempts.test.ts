@@ -1,5 +1,8 @@
 // ConsumeRecords with `count_attempts`: what uses an attempt, and which records become suspects.
 import { expect } from 'chai';
+import type { BrokerContext } from '@tidemark/api';
+import { failure } from '@tidemark/core';
+import { contextsOf } from '@tidemark/simulation/fixtures';
 import { BEGUN, finish, leave, marks, POD, report, restart, transact } from './attempt-scenario.ts';
 import { group, numbers, topic, withTopic } from './reading-scenario.ts';
 
@@ -111,13 +114,47 @@ describe('the attempts of ConsumeRecords', () => {
     );
 
     it(
-      'uses no attempt and leaves no suspect when a rebalance moves a partition',
+      'leaves no suspect when a rebalance moves a partition',
       withTopic(2, async (s) => {
-        await Promise.all([s.send(['a'], 0), s.send(['a'], 1)]);
-        const first = await s.holding(2, POD);
-        first.hasBegun = () => false;
-        for (const record of first.held) await report(s, first, 1, BEGUN, record);
-        expect(marks(await s.holding(1, { countAttempts: true }))).to.equal('a0');
+        await Promise.all([s.send(numbers(50), 0), s.send(numbers(50), 1)]);
+        const first = await s.holding(1, POD);
+        await s.fixture.pause(3_000);
+        const second = s.consume({ countAttempts: true });
+        await s.until(() => first.told('recalled').length > 0);
+        first.acknowledge();
+        await s.until(() => second.held.length > 0);
+        expect(marks(second)).not.to.include('?');
+      }),
+    );
+
+    it(
+      'takes a begun attempt back at a release, and guards the record again when it returns',
+      withTopic(1, async (s) => {
+        await s.send(['a']);
+        const consumer = await s.holding(1, POD);
+        consumer.hasBegun = () => false;
+        await report(s, consumer, 1, BEGUN);
+        consumer.pause([{ topic, partition: 0 }]);
+        await s.until(() => consumer.held.length === 0);
+        consumer.pause([]);
+        await s.until(() => consumer.held.length === 1);
+        expect(marks(await restart(s, consumer, 1))).to.equal('a0?');
+      }),
+    );
+
+    it(
+      'delivers nothing before the guard is stored',
+      withTopic(1, async (s) => {
+        const consumer = s.consume(POD);
+        await s.until(() => consumer.told('caughtUp').length > 0);
+        const coordinators = contextsOf(s.fixture).map((context) => (context as BrokerContext).groups);
+        const loading = { response: Promise.resolve(failure('COORDINATOR_LOAD_IN_PROGRESS')), cancel() {} };
+        for (const each of coordinators) Object.assign(each, { send: () => loading });
+        await s.send(['a']);
+        await s.fixture.pause(1_000);
+        expect(consumer.held).to.deep.equal([]);
+        for (const each of coordinators) Reflect.deleteProperty(each, 'send');
+        await s.until(() => consumer.held.length === 1);
       }),
     );
 
