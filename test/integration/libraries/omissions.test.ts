@@ -20,6 +20,8 @@ interface Omission {
   readonly replace: string;
   /** A part of the scenario's promise. */
   readonly scenario: string;
+  /** A part of the scenario's error. A library that does not build or start would fail in another way. */
+  readonly error: string;
 }
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -32,14 +34,16 @@ const OMISSIONS: readonly Omission[] = [
     find: 'self._session.gate.enter(alone=first.suspect) as is_alone',
     replace: '__import__("contextlib").nullcontext(first.suspect) as is_alone',
     scenario: 'and not of its neighbors',
+    error: 'to deeply equal',
   },
   {
     library: 'asyncio',
-    name: 'adds a job without a retry ID',
-    file: 'clients/python/src/tidemark/_adds.py',
-    find: 'job.retry_id = uuid.uuid4().hex',
-    replace: 'pass',
-    scenario: 'never runs a debounced job twice',
+    name: "shows Tidemark's own headers",
+    file: 'clients/python/src/tidemark/_records.py',
+    find: 'if not header.key.startswith("tidemark.")',
+    replace: '',
+    scenario: 'exchanges headers',
+    error: 'to deeply equal',
   },
   {
     library: 'go',
@@ -47,15 +51,17 @@ const OMISSIONS: readonly Omission[] = [
     file: 'clients/go/consumer.go',
     find: 'CountAttempts: true',
     replace: 'CountAttempts: false',
-    scenario: 'and not of its neighbors',
+    scenario: 'counts attempts across restarts',
+    error: 'expected [ 1, 1, 1 ]',
   },
   {
     library: 'go',
-    name: 'adds a flow without a retry ID',
+    name: 'does not say that the add of a flow is a retry',
     file: 'clients/go/flow.go',
-    find: 'root.RetryId = rand.Text()',
-    replace: '_ = rand.Text()',
+    find: 'request.RetryAgeMs = age.beginAttempt()',
+    replace: 'age.beginAttempt()',
     scenario: 'never runs a flow twice',
+    error: "[ 'child', 'job', 'child', 'job' ]",
   },
   {
     library: 'node',
@@ -64,6 +70,7 @@ const OMISSIONS: readonly Omission[] = [
     find: 'if (!hasUnsafeNumber(value)) return value;',
     replace: 'return value;',
     scenario: 'large integers and tombstones',
+    error: 'to deeply equal',
   },
   {
     library: 'node',
@@ -72,6 +79,7 @@ const OMISSIONS: readonly Omission[] = [
     find: 'if (thrown instanceof RetryAfter)',
     replace: 'if (false)',
     scenario: 'when a deserializer says',
+    error: 'cannot be deserialized',
   },
 ];
 
@@ -118,7 +126,6 @@ describe('a scenario fails @extended', () => {
   for (const omission of OMISSIONS)
     it(`if ${omission.library} ${omission.name}`, async () => {
       const output = await runScenario(omission, plant(omission, folder));
-      // Only an assertion counts, because a library that does not build or start would fail too.
-      expect(output).to.match(new RegExp(`^FAILED .*: ${omission.library}: AssertionError`, 'm'));
+      expect(/^FAILED .*/m.exec(output)?.[0] ?? '', output).to.contain(omission.error);
     });
 });
