@@ -22,7 +22,10 @@ export function libraryDriver(
         if (failure !== undefined) throw new Error(failure.message);
       }),
     async tryWrite(topic, value, acks) {
-      if (acks === 'leader') return void (await client.send(topic, value, { acks }));
+      if (acks === 'leader') {
+        await client.send(topic, value, { acks });
+        return;
+      }
       await connect({ sendTimeoutMs: TRY_MS })
         .send(topic, value)
         .catch((cause: unknown) => {

@@ -15,7 +15,10 @@ export const CHOSEN_LIBRARIES: readonly Library[] =
     return library;
   }) ?? LIBRARIES;
 
-/** Call this first in `describe`. Clients are killed after each test, and a failed test prints the logs of the libraries that it names. */
+/**
+ * Call this first in `describe`. Clients are killed after each test, and a failed test prints the logs of the
+ * libraries that it names.
+ */
 export function useLibraries(libraries = CHOSEN_LIBRARIES): ConnectLibrary {
   const clients: [Library, LibraryClient][] = [];
   let folder: string;

@@ -73,7 +73,7 @@ export function createScene(stage: Stage, part: Part) {
         values.map((value) => JSON.stringify(value)),
       ),
     /** Returns the committed values of a topic, or none if it does not exist yet. */
-    async stored(topic: string): Promise<unknown[]> {
+    stored: async (topic: string): Promise<unknown[]> => {
       if (!(await admin.topics.list()).some(({ name }) => name === topic)) return [];
       return (await broker.values(topic)).map((text): unknown => JSON.parse(text));
     },

@@ -69,7 +69,8 @@ export function handler({ id, loadsChildren }: { readonly id: number; readonly l
     item.signal.removeEventListener('abort', report);
     await write(item.transaction, outputs);
     if (kind === undefined) return data;
-    if (kind === 'RetryAfter' || kind === 'Postpone') throw new library[kind](delayMs);
+    if (kind === 'RetryAfter') throw new library.RetryAfter(delayMs);
+    if (kind === 'Postpone') throw new library.Postpone(delayMs);
     throw new (kind === 'Error' ? Error : library.UnrecoverableError)(failure);
   };
 }

@@ -54,7 +54,7 @@ function dataFormat({
   let calls = 0;
   return {
     deserializer(bytes) {
-      if (calls++ < laterTimes) throw new library[calls % 2 ? 'RetryAfter' : 'Postpone'](100);
+      if (calls++ < laterTimes) throw new (calls % 2 ? library.RetryAfter : library.Postpone)(100);
       return library.jsonDeserializer(bytes);
     },
   };

@@ -97,7 +97,12 @@ def start_worker(command):
 
 def describe_worker(worker):
     status = worker.status()
-    return {"state": status.state, "error": str(status.error or ""), "running": status.running, "abandoned": status.abandoned}
+    return {
+        "state": status.state,
+        "error": str(status.error or ""),
+        "running": status.running,
+        "abandoned": status.abandoned,
+    }
 
 
 def job_options(job):
@@ -107,7 +112,9 @@ def job_options(job):
 
 def to_flow(job):
     children, is_optional = [to_flow(child) for child in job.get("children", [])], job.get("optional", False)
-    return tidemark.Flow(queue(job["queue"]), job["data"], children=children, optional=is_optional, **job_options(job))
+    return tidemark.Flow(
+        queue(job["queue"]), job["data"], children=children, optional=is_optional, **job_options(job)
+    )
 
 
 def describe_job(job):
@@ -124,7 +131,10 @@ async def run_on_queue(jobs, command):
             return await add(command)
         case "addMany":
             many = [tidemark.NewJob(job["data"], **job_options(job)) for job in command["records"]]
-            return [{"id": each.id, "isDuplicate": each.is_duplicate} for each in await invoke(jobs.add_many, many)]
+            return [
+                {"id": each.id, "isDuplicate": each.is_duplicate}
+                for each in await invoke(jobs.add_many, many)
+            ]
         case "addConcurrently":
             outcomes = await asyncio.gather(*map(add, command["records"]), return_exceptions=True)
             return [each if isinstance(each, str) else describe(each) for each in outcomes]
@@ -141,21 +151,29 @@ async def run_on_queue(jobs, command):
             return [describe_job(job) for job in await invoke(jobs.list, argument)]
         case "counts":
             counts = await invoke(jobs.counts)
-            return {state: getattr(counts, state) for state in ("waiting", "delayed", "active", "retrying", "dead")}
+            return {
+                state: getattr(counts, state)
+                for state in ("waiting", "delayed", "active", "retrying", "dead")
+            }
         case "resend" | "discard" as action:
-            return bool(await invoke(getattr(jobs, action), argument))
+            return await invoke(getattr(jobs, action), argument)
         case "resendAll":
             return await invoke(jobs.resend_all)
         case "discardAll":
             return await invoke(jobs.discard_all)
         case "cron":
-            due = await invoke(jobs.cron, argument, command["expression"], command["data"], time_zone=command["timeZone"])
+            due = await invoke(
+                jobs.cron, argument, command["expression"], command["data"], time_zone=command["timeZone"]
+            )
             return due.timestamp() * 1000
         case "removeCron":
             return await invoke(jobs.remove_cron, argument)
         case "crons":
             crons = await invoke(jobs.crons)
-            return [{"name": each.name, "expression": each.expression, "timeZone": each.time_zone} for each in crons]
+            return [
+                {"name": each.name, "expression": each.expression, "timeZone": each.time_zone}
+                for each in crons
+            ]
 
 
 async def run(command):

@@ -83,7 +83,9 @@ def data_format(command):
     return {"deserializer": bytes} if command.get("raw") else {}
 
 
-middleware = [noting(name) for name in settings.get("middleware", [])] + ([tracing()] if settings.get("traces") else [])
+middleware = [noting(name) for name in settings.get("middleware", [])] + (
+    [tracing()] if settings.get("traces") else []
+)
 client = (tidemark if IS_BLOCKING else tidemark.aio).connect(
     settings["brokers"],
     ca_file=settings.get("caFile"),

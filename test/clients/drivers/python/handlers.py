@@ -44,7 +44,9 @@ class Call:
         self.item, self.number, self.reply = item, next(call_numbers), futures.Future()
         replies[self.number] = self.reply
         message = describe_item(item) | {"hasInherited": was_set.get(), "spanId": active_span_id()}
-        message["children"] = [{"id": each.id, "state": each.state, "result": each.result} for each in children]
+        message["children"] = [
+            {"id": each.id, "state": each.state, "result": each.result} for each in children
+        ]
         was_set.set(True)
         emit(id=command["id"], call=self.number, item=message)
 
@@ -89,7 +91,10 @@ def handler(command):
     async def awaiting(argument, transaction=None):
         for item in items_of(argument):
             call = Call(command, item, await item.children_async() if command.get("loadsChildren") else [])
-            call.block() if command.get("blocks") else await call.wait()
+            if command.get("blocks"):
+                call.block()
+            else:
+                await call.wait()
             result = call.finish(transaction)
         return result
 

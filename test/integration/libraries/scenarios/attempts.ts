@@ -37,7 +37,7 @@ async function surviveCrashes(scene: Scene, style: 'records' | 'batches' | 'tran
     };
     const options = { attempts: 1, member: 'pod-0', inBatches: style === 'batches' };
     if (style === 'transactions') member.transform(topic, topic, handler, options);
-    else member.process(topic, topic, async (item) => void (await handler(item)), options);
+    else member.process(topic, topic, handler, options);
     member.process(unrelated, unrelated, () => sleep(NEIGHBOR_MS), options);
     await member.program.until(async () => (await hasPassed()) || killed !== undefined);
     await (killed ?? member.close());
