@@ -156,7 +156,7 @@ async def run_on_queue(jobs, command):
                 for state in ("waiting", "delayed", "active", "retrying", "dead")
             }
         case "resend" | "discard" as action:
-            return await invoke(getattr(jobs, action), argument)
+            return await invoke(getattr(jobs, action), argument) == 1
         case "resendAll":
             return await invoke(jobs.resend_all)
         case "discardAll":

@@ -59,8 +59,11 @@ def active_span_id():
     return f"{get_current_span().get_span_context().span_id:016x}"
 
 
-def provide_token(calls=itertools.count()):
-    if next(calls) < settings["tokenFailures"]:
+token_calls = itertools.count()
+
+
+def provide_token():
+    if next(token_calls) < settings["tokenFailures"]:
         raise ConnectionError("the identity provider is down")
     return settings["token"]
 
