@@ -1,6 +1,7 @@
 """Signals, and what a program stores when it ends."""
 
 import signal
+import sys
 
 import pytest
 from programs import output_of, program
@@ -55,6 +56,8 @@ else:
 @pytest.mark.parametrize("name", ENDINGS)
 def test_nothing_is_lost_when_a_program_ends(address, tidemark_client, name):
     code, source = ENDINGS[name]
+    if name in ("exit", "fork") and (3, 12) <= sys.version_info < (3, 12, 3):
+        pytest.skip("this version of Python starts no thread while it exits")
     ended = program(address, source)
     assert ended.returncode == code, ended.stderr
     assert next(tidemark_client.topic(name).read(follow=True)).data == 1

@@ -32,9 +32,9 @@ class Pause:
     def left(self) -> float:
         return max(0, self.deadline - time.monotonic())
 
-    def hold(self, channels: list[grpc.Channel]) -> None:
+    async def hold(self, channels: set[grpc.Channel]) -> None:
         """Runs in the library's loop, and blocks it too, because the loop starts all calls."""
-        if all(self._park(channel) for channel in channels):
+        if all(self._park(channel) for channel in list(channels)):
             self.has_begun.set()
             self.has_ended.wait()
 

@@ -5,6 +5,7 @@ Without this, a thread would keep a broken connection for ever, and fail every l
 
 from __future__ import annotations
 
+import importlib
 import sys
 from typing import Any
 
@@ -12,7 +13,9 @@ from ._errors import log
 
 
 def uses_databases() -> bool:
-    return "django.db" in sys.modules and sys.modules["django.conf"].settings.configured
+    """Another thread may be in the middle of importing Django, so only the last name of the module counts."""
+    is_loaded = hasattr(sys.modules.get("django.db"), "close_old_connections")
+    return is_loaded and bool(sys.modules["django.conf"].settings.configured)
 
 
 def _open_connections() -> list[Any]:
@@ -41,4 +44,4 @@ def close_old_connections() -> None:
 
 async def close_broken_shared_connections() -> None:
     """The queries of all async handlers share one thread, so a working connection may be in use."""
-    await sys.modules["asgiref.sync"].sync_to_async(close_broken_connections)()
+    await importlib.import_module("asgiref.sync").sync_to_async(close_broken_connections)()

@@ -12,9 +12,12 @@ from ._session import open_sessions
 
 def drain_producers() -> None:
     """Leaves the clients open, because other threads of the application may still be using them."""
-    producers = [producer for session in open_sessions() for producer in list(session.producers)]
-    drains = [runtime.submit(each.drain(each.session.shutdown_timeout)) for each in producers]
-    for producer, drain in zip(producers, drains, strict=True):
+    drains = [
+        (producer, runtime.submit(producer.drain(session.shutdown_timeout)))
+        for session in open_sessions()
+        for producer in list(session.producers)
+    ]
+    for producer, drain in drains:
         if not drain.result():
             text = "the process is exiting, and %s may lose %d unconfirmed record(s)"
             log.error(text, producer.subject, producer.unconfirmed())

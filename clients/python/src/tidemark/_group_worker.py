@@ -181,7 +181,7 @@ class GroupWorker(GroupMember):
         """Runs in the handler's thread or loop."""
         if not self._may_call_handler():
             return
-        function, call, mode = turn.function, turn.run.call, self._mode
+        function, run, mode, new_context = turn.function, turn.run, self._mode, self._handler.context.copy
         deserializer, number = self._topics[partition.topic].deserializer, partition.number
         limit, seconds = (1, 0.0) if turn.is_single else (self._max_records, TURN_SECONDS[mode])
         end_at, output_bytes = time.monotonic() + seconds, 0
@@ -190,15 +190,16 @@ class GroupWorker(GroupMember):
             while not self._is_stopping and not self._pauses.get(number, self._pauses_all):
                 if not (messages := backlog.begin(turn, limit)):
                     break
+                run.context = context = new_context()
                 if mode == "records":
-                    result = call(function, Record(messages[0], deserializer, turn))
+                    result = context.run(function, Record(messages[0], deserializer, turn))
                 elif mode == "batches":
-                    result = call(function, [Record(message, deserializer, turn) for message in messages])
+                    result = context.run(function, [Record(each, deserializer, turn) for each in messages])
                 else:
                     transaction = Transaction()
-                    result = call(function, Record(messages[0], deserializer, turn), transaction)
+                    result = context.run(function, Record(messages[0], deserializer, turn), transaction)
                 if result is not None:
-                    await turn.run.resolve(result)
+                    await run.resolve(result)
                 if turn.is_lost:
                     break  # The handler may have returned early.
                 if transaction:

@@ -14,7 +14,7 @@ import traceback
 import types
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from concurrent.futures import Future
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 from . import _django
 from ._errors import invalid
@@ -74,7 +74,8 @@ class Run:
 
     def __init__(self, handler: Handler) -> None:
         self._handler = handler
-        self._context = handler.context
+        self.context = handler.context.copy()
+        """The function must be called in this context, and each further call needs a new one."""
         # The next two fields belong to the application's loop.
         self._task: asyncio.Task[Any] | None = None
         self._is_cancelled = False
@@ -91,22 +92,17 @@ class Run:
             work = _after_database_check(work)
         return self._handler.context.copy().run(asyncio.run_coroutine_threadsafe, work, loop)
 
-    def call(self, function: Callable[..., T], *arguments: object) -> T:
-        """Calls the function with context variables of its own, which `resolve` continues to use."""
-        self._context = context = self._handler.context.copy()
-        return context.run(function, *arguments)
+    def resolve(self, result: Any) -> Awaitable[object]:
+        """Awaits the result of the function if necessary."""
+        return self._drive(result) if self._handler.is_async else self._resolve_in_thread(result)
 
-    async def resolve(self, result: object) -> object:
-        """Awaits the result of the function if necessary. A lambda can return a coroutine, too."""
-        if not inspect.isawaitable(result):
-            return result
-        if self._handler.is_async:
-            return await self._cancellable(result)
-        return self.await_from_thread(result)
+    async def _resolve_in_thread(self, result: object) -> object:
+        return self.await_from_thread(result) if inspect.isawaitable(result) else result
 
     def await_from_thread(self, result: Awaitable[T]) -> T:
-        self._context = self._context.copy()  # This thread may still be inside the original.
-        return self._start_task(self._cancellable(result)).result()
+        """A plain function, such as a lambda, can return a coroutine too."""
+        self.context = self.context.copy()  # This thread may still be inside the original.
+        return self._start_task(_await(self._drive(result))).result()
 
     def interrupt(self) -> None:
         """Cancels the handler's coroutine. A thread cannot be stopped."""
@@ -117,12 +113,25 @@ class Run:
         if self._task:
             self._task.cancel()
 
-    async def _cancellable(self, awaitable: Awaitable[T]) -> T:
-        self._task = asyncio.current_task()
-        if self._is_cancelled:
-            self._cancel()
+    @types.coroutine
+    def _drive(self, awaitable: Awaitable[T]) -> Generator[Any, Any, T]:
+        """Awaits in `context`. A task would do that too, but costs more than most handlers."""
+        steps: Any = awaitable if type(awaitable) is types.CoroutineType else _await(awaitable)
+        resume, value = steps.send, None
         try:
-            result = await _in_context(self._context, awaitable)
+            while True:
+                awaited = self.context.run(resume, value)
+                # The handler can be cancelled only while it waits, because `_cancel` runs in the same loop.
+                if self._task is None:
+                    self._task = asyncio.current_task()
+                    if self._is_cancelled:
+                        self._cancel()
+                try:
+                    resume, value = steps.send, (yield awaited)
+                except BaseException as error:
+                    resume, value = steps.throw, error
+        except StopIteration as end:
+            result: T = end.value
         finally:
             self._task = None
         if self._is_cancelled:
@@ -132,22 +141,6 @@ class Run:
 
 async def _await(awaitable: Awaitable[T]) -> T:
     return await awaitable
-
-
-@types.coroutine
-def _in_context(context: contextvars.Context, awaitable: Awaitable[T]) -> Generator[Any, Any, T]:
-    """Awaits in another context. A task would do that too, but would cost more than most handlers."""
-    steps: Any = awaitable if isinstance(awaitable, types.CoroutineType) else _await(awaitable)
-    resume, value = steps.send, None
-    while True:
-        try:
-            awaited = context.run(resume, value)
-        except StopIteration as end:
-            return cast(T, end.value)
-        try:
-            resume, value = steps.send, (yield awaited)
-        except BaseException as error:
-            resume, value = steps.throw, error
 
 
 async def _after_database_check(work: Coroutine[Any, Any, T]) -> T:

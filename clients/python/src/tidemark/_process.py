@@ -130,11 +130,10 @@ class Process:
     def before_fork(self) -> None:
         """Keeps the library's threads outside gRPC until `after_fork`. Their calls continue afterwards."""
         pause = Pause(PAUSE_SECONDS)
-        if self.channels and self._channel_lock.acquire(timeout=pause.left()):
+        if not self.is_idle and self._channel_lock.acquire(timeout=pause.left()):
             self._pause, self._forking_thread = pause, threading.get_ident()
-            if self.channels:
-                self.call_soon(lambda: pause.hold(list(self.channels)))
-                pause.has_begun.wait(pause.left())
+            self.submit(pause.hold(self.channels), None)
+            pause.has_begun.wait(pause.left())
 
     def after_fork(self) -> None:
         if self._pause and self._forking_thread == threading.get_ident():

@@ -210,7 +210,7 @@ class QueueWorker(WorkerCore):
         try:
             if self._may_call_handler() and not self._is_paused and not attempt.is_lost:
                 attempt.has_begun = True
-                result = attempt.run.call(attempt.function, job)
+                result = attempt.run.context.run(attempt.function, job)
                 attempt.outcome = _completion(job, await attempt.run.resolve(result))
         except Postpone as postpone:
             attempt.outcome = pb.JobResult(released=pb.ReleaseJob(delay_ms=milliseconds(postpone.delay)))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import re
 import sys
 import time
@@ -11,7 +10,7 @@ import weakref
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from concurrent.futures import Future
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 from google.protobuf.message import Message
 
@@ -22,13 +21,10 @@ from ._errors import ForkError, closed, require_range
 from ._gate import Gate
 from ._hosts import refuse_trio, require_real_threads
 from ._middleware import Middleware, require_middleware
+from ._protocols import OwnedProducer, OwnedWorker
 from ._runtime import Changes, first_of, runtime
 from ._security import Security
 from .v1.admin_pb2 import ListTopicsRequest, ListTopicsResponse
-
-if TYPE_CHECKING:
-    from ._producer import ProducerCore
-    from ._worker import WorkerCore
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Message)
@@ -56,8 +52,6 @@ class Session:
         middleware: Sequence[Middleware] = (),
         **security: Any,
     ) -> None:
-        if brokers is None:
-            brokers = os.environ.get("TIDEMARK_BROKERS") or "localhost:9290"
         self.connections = Connections(brokers, Security(**security))
         self.send_timeout = require_range("send_timeout", send_timeout, 0.1, 86_400)
         self.shutdown_timeout = require_range("shutdown_timeout", shutdown_timeout, 0, 7 * 86_400)
@@ -80,12 +74,12 @@ class Session:
         self.idle_writers: list[tuple[str, int]] = []
         """The transactional IDs that no commit is using, each with its last number."""
         self.writer_slots = asyncio.Semaphore(MAX_TRANSACTION_WRITERS)
-        self._workers: set[WorkerCore] = set()
+        self._workers: set[OwnedWorker] = set()
         self.failed_workers: set[str] = set()
         """The subjects of the failed workers that the application has neither closed nor started again."""
         self.gate = Gate()
         self.adds = Adds(weakref.proxy(self))  # A cycle would keep a dropped client's connection open.
-        self.producers: set[ProducerCore] = set()
+        self.producers: set[OwnedProducer] = set()
         self.changes = Changes()
         self._declarations: dict[bytes, asyncio.Task[Exception | None]] = {}
         # Each method has its own slots, so that jobs which wait for a full queue do not hold back records.
@@ -102,7 +96,7 @@ class Session:
                     self._process = process
 
     @property
-    def workers(self) -> set[WorkerCore]:
+    def workers(self) -> set[OwnedWorker]:
         """The workers that run, or whose failure the application has not seen."""
         self._follow_fork()
         return self._workers
