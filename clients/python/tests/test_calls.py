@@ -1,6 +1,7 @@
 import asyncio
 import inspect
 import pickle
+import socket
 import subprocess
 import time
 
@@ -9,7 +10,7 @@ import pytest
 from scripted_broker import ScriptedBroker
 
 import tidemark
-from tidemark import _calls, _streams
+from tidemark import _calls, _connection, _connections, _streams
 from tidemark._connections import Retries
 from tidemark._errors import network_error
 from tidemark._runtime import runtime
@@ -42,6 +43,27 @@ def test_a_silent_send_is_hedged_on_a_new_connection(broker, client, monkeypatch
     second.reply(receipts=[{"offset": 1}])
     assert sent.result().offset == 1
     first.ended.wait()
+
+
+def test_a_host_that_ignores_the_check_after_a_cancelled_call_is_skipped(broker, monkeypatch):
+    monkeypatch.setattr(_connection, "CHECK_SECONDS", 0.01)
+    monkeypatch.setattr(_connections, "AVOID_SECONDS", 600)
+    with (
+        socket.create_server(("127.0.0.1", 0)) as silent,
+        tidemark.connect([f"127.0.0.1:{silent.getsockname()[1]}", broker.address]) as client,
+    ):
+        connections = client._session.connections
+        connections._index = 1
+        sending = client._session.submit(client.topic("t")._core.create())
+        with silent.accept()[0] as peer:
+            sending.cancel()
+            while peer.recv(1000):  # The client closes the connection when its check has failed.
+                pass
+        monkeypatch.setattr(_connection, "CHECK_SECONDS", 600)
+        sent = start_send(client)
+        broker.accept("ProduceRecords").fail()
+        broker.accept("ProduceRecords").reply(receipts=[{}])
+        sent.result()
 
 
 def test_a_final_error_has_the_name_and_advice_of_the_broker(broker, client):
@@ -171,6 +193,20 @@ def test_a_rejected_token_is_renewed_once_over_mutual_tls(tls):
         pending = channel.unary_unary("/tidemark.v1.QueueService/FindJob").future(b"")
         assert secure.accept("FindJob").metadata["authorization"] == "Basic YW5uOnNlY3JldA=="
         pending.cancel()
+
+
+def test_a_worker_outlasts_a_token_function_that_returns_expired_tokens(tls):
+    secure, options = tls
+    client = tidemark.connect(secure.address, token=lambda: "token", **options)
+    client.topic("t").create()
+    client.queue("q").process(print)
+    for _ in range(3):
+        secure.accept("ProcessJobs").fail("UNAUTHENTICATED", "SASL_AUTHENTICATION_FAILED: expired")
+    call = secure.accept("ProcessJobs")
+    closing = runtime.in_thread(client.close)
+    list(iter(call.take, None))
+    call.end()
+    closing.result()
 
 
 @pytest.mark.parametrize("name", ["Client", "Delivery", "Producer", "Queue", "Topic", "Worker"])
