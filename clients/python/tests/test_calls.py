@@ -1,6 +1,7 @@
 import asyncio
 import inspect
 import pickle
+import queue
 import socket
 import subprocess
 import time
@@ -52,18 +53,14 @@ def test_a_host_that_ignores_the_check_after_a_cancelled_call_is_skipped(broker,
         socket.create_server(("127.0.0.1", 0)) as silent,
         tidemark.connect([f"127.0.0.1:{silent.getsockname()[1]}", broker.address]) as client,
     ):
-        connections = client._session.connections
-        connections._index = 1
-        sending = client._session.submit(client.topic("t")._core.create())
-        with silent.accept()[0] as peer:
-            sending.cancel()
-            while peer.recv(1000):  # The client closes the connection when its check has failed.
-                pass
-        monkeypatch.setattr(_connection, "CHECK_SECONDS", 600)
-        sent = start_send(client)
-        broker.accept("ProduceRecords").fail()
-        broker.accept("ProduceRecords").reply(receipts=[{}])
-        sent.result()
+        connections, replaced = client._session.connections, queue.Queue()
+        monkeypatch.setattr(connections, "replace", replaced.put)
+        connections._index = 1  # The first call goes to the next address.
+        creating = client._session.submit(client.topic("t")._core.create())
+        with silent.accept()[0]:
+            creating.cancel()
+            assert replaced.get().address == connections.addresses[0]
+            assert [connections._next_address() for _ in range(2)] == [broker.address] * 2
 
 
 def test_a_final_error_has_the_name_and_advice_of_the_broker(broker, client):

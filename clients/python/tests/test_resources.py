@@ -140,11 +140,3 @@ def test_the_context_variables_of_a_handler_end_with_its_call(address, style, in
             return [await asyncio.to_thread(seen.get) for _ in range(10)]
 
     assert asyncio.run(main()) == [inherited] * 10
-
-
-def test_a_client_from_the_import_finds_a_node_that_a_test_starts_later(address, monkeypatch):
-    monkeypatch.delenv("TIDEMARK_BROKERS")
-    with tidemark.connect(send_timeout=5) as client:
-        monkeypatch.setenv("TIDEMARK_BROKERS", address)
-        client.topic("later").send(1)
-        assert client._session.connections.addresses == [address]

@@ -32,7 +32,6 @@ from ._runtime import runtime
 from ._security import Security
 from .v1 import admin_pb2, queues_pb2, records_pb2
 
-BROKERS_VARIABLE = "TIDEMARK_BROKERS"
 MAX_MESSAGE_BYTES = 2**31 - 1
 FIRST_BACKOFF_SECONDS = 0.05
 # A consumer must resume within 5 s to keep its partitions.
@@ -57,7 +56,7 @@ def path_of(request: Message) -> str:
 
 def _parse_addresses(brokers: str | Sequence[str] | None) -> list[str]:
     if brokers is None:
-        brokers = os.environ.get(BROKERS_VARIABLE) or "localhost:9290"
+        brokers = os.environ.get("TIDEMARK_BROKERS") or "localhost:9290"
     addresses = [address.strip() for address in (brokers.split(",") if isinstance(brokers, str) else brokers)]
     for address in addresses or [""]:
         host, _, port = address.rpartition(":")
@@ -71,7 +70,6 @@ class Connections:
 
     def __init__(self, brokers: str | Sequence[str] | None, security: Security) -> None:
         self.addresses = _parse_addresses(brokers)
-        self._has_default_address = brokers is None and not os.environ.get(BROKERS_VARIABLE)
         self.security = security
         self.options: list[tuple[str, str | int]] = [
             ("grpc.max_receive_message_length", -1),
@@ -116,8 +114,6 @@ class Connections:
 
     def _next_address(self) -> str:
         """Returns the next address that is not known to be dead, or else simply the next one."""
-        if self._has_default_address:  # A test starts its node after it has imported the application.
-            self.addresses = _parse_addresses(None)
         count = len(self.addresses)
         in_turn = [(self._index + step) % count for step in range(1, count + 1)]
         self._index = next((at for at in in_turn if not self._is_dead(self.addresses[at])), in_turn[0])
