@@ -161,6 +161,18 @@ def test_a_handler_that_c_code_has_installed_stays(address):
     output_of(address, source)
 
 
+def test_the_loop_gets_no_signals_but_the_subprocess_of_a_handler_does(address):
+    source = """
+    def is_blocked(_=None): return signal.SIGTERM in signal.pthread_sigmask(signal.SIG_BLOCK, [])
+    async def in_loop(): return is_blocked()
+    with tidemark.connect(address) as client:
+        jobs = client.queue('masks')
+        jobs.process(is_blocked)
+        print(client._session.submit(in_loop()).result(), jobs.wait(jobs.add().id))
+    """
+    assert output_of(address, source) == ["True False"]
+
+
 def test_one_signal_stops_several_runs_which_then_restore_the_default(address):
     source = """
     async def main():

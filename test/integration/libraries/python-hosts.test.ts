@@ -37,7 +37,15 @@ async def ensure_slowly(topic):
     await ensure(topic)
 TopicCore.ensure = ensure_slowly`;
 
-const UWSGI = ['-c', 'import pyuwsgi; pyuwsgi.run()', '--master', '--die-on-term', '--reload-mercy=2', '--worker-reload-mercy=2', '--processes=2'];
+const UWSGI = [
+  '-c',
+  'import pyuwsgi; pyuwsgi.run()',
+  '--master',
+  '--die-on-term',
+  '--reload-mercy=2',
+  '--worker-reload-mercy=2',
+  '--processes=2',
+];
 
 describe('the Python library @extended', () => {
   const started: Program[] = [];

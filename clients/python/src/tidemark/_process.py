@@ -1,4 +1,4 @@
-"""What the library owns in one process: an event loop with its thread, a pool of threads, and channels."""
+"""What the library owns in one process: an event loop with its thread, pools of threads, and channels."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ import grpc
 from ._channels import Pause
 from ._errors import timed_out
 from ._hosts import keep_for_ever, may_fork_silently
-from ._threads import ThreadPool
+from ._threads import ThreadPool, block_signals
 
 T = TypeVar("T")
 
@@ -34,7 +34,8 @@ class Process:
         """An ancestor was inside gRPC when it forked."""
         self.may_be_inherited = may_fork_silently()
         """While this is false, the code that runs for each record need not compare process IDs."""
-        self.pool = ThreadPool()
+        self.application_pool = ThreadPool()
+        self.grpc_pool = ThreadPool()
         self.channels: set[grpc.Channel] = set()
         self.calls = 0
         """The number of calls and streams under way."""
@@ -119,7 +120,7 @@ class Process:
 
         # Python 3.12 starts no thread while it exits. The channel then stays open until the process ends.
         with contextlib.suppress(RuntimeError):
-            await asyncio.wrap_future(self.pool.run(close))
+            await asyncio.wrap_future(self.grpc_pool.run(close))
             self._release()
 
     def join_if_idle(self) -> None:
@@ -166,10 +167,13 @@ class Process:
             self.loop.stop()
 
     def _serve(self) -> None:
+        # The subprocesses of a handler inherit its mask, and would ignore SIGTERM.
+        self.application_pool.unblocked_signals |= block_signals()
         while True:
             self.loop.run_forever()
             if self.is_idle:
-                self.pool.end_idle_threads()
+                self.application_pool.end_idle_threads()
+                self.grpc_pool.end_idle_threads()
             with self.lock:
                 if self.is_idle:
                     self._thread = None

@@ -47,8 +47,8 @@ class Runtime:
         return self.process.submit(work, limit)
 
     def in_thread(self, function: Callable[[], T]) -> Future[T]:
-        """Runs a blocking function at once."""
-        return self.process.pool.run(function)
+        """Runs a blocking function of the application at once."""
+        return self.process.application_pool.run(function)
 
     def require_own(self, owner: Process | None, subject: str) -> None:
         """Refuses an object whose work goes on in the parent of this process."""

@@ -56,7 +56,7 @@ class Stream(Generic[R]):
         kind: Any = channel.stream_stream if self._is_sending else channel.unary_stream
         method = kind(path_of(first), type(first).SerializeToString, series.response.FromString)
         self._call = method(self._with_heartbeats(first) if self._is_sending else first, metadata=login)
-        runtime.in_thread(self._read)
+        runtime.process.grpc_pool.run(self._read)
         self._timer = self._loop.call_later(TICK_SECONDS, self._tick)
 
     def send(self, request: Message) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextvars
 import queue
+import signal
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -13,7 +14,20 @@ T = TypeVar("T")
 
 IDLE_SECONDS = 3.0
 
+_HOST_SIGNALS = ("SIGALRM", "SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2")
+
 _Inbox = queue.SimpleQueue[tuple[Callable[[], Any], Future[Any]] | None]
+
+
+def block_signals() -> set[int]:
+    """Keeps signals from this thread and from the threads that it starts. Returns the newly blocked ones.
+
+    A native handler, such as that of uWSGI, would run Python's exit hooks in a thread that they wait for.
+    """
+    if not hasattr(signal, "pthread_sigmask"):
+        return set()
+    numbers: set[int] = {signal.Signals[name] for name in _HOST_SIGNALS}
+    return numbers - signal.pthread_sigmask(signal.SIG_BLOCK, numbers)
 
 
 class ThreadPool:
@@ -22,6 +36,8 @@ class ThreadPool:
     def __init__(self) -> None:
         # Each operation on a dict is atomic, so the thread that removes an entry owns it.
         self._idle: dict[_Inbox, threading.Thread] = {}
+        self.unblocked_signals: set[int] = set()
+        """A new thread inherits the signal mask of the thread that starts it, except for these."""
 
     def run(self, function: Callable[[], T]) -> Future[T]:
         """Runs a function at once, without the context variables of the caller or of earlier functions."""
@@ -43,6 +59,8 @@ class ThreadPool:
                 thread.join()
 
     def _serve(self, inbox: _Inbox) -> None:
+        if self.unblocked_signals:
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, self.unblocked_signals)
         while self._serve_one(inbox):
             pass
 
