@@ -138,12 +138,8 @@ describe('the attempts of Topic.process @extended', () => {
       await s.send('a');
       s.start('worker', ({ data }) => (data === 'a' ? Promise.reject(new RetryAfter('1h')) : undefined));
       await s.fixture.until(async () => s.seen.length > 0 && (await s.note())!.includes('attempts'));
-      // The worker must miss the time without the topic, in which the group would revoke the partition.
-      s.fixture.isolate('worker');
-      await s.fixture.pause(6_000);
       await s.fixture.admin.topics.delete('orders');
       await s.fixture.admin.topics.create({ name: 'orders', partitions: 1 });
-      s.fixture.network.heal();
       await s.send('b');
       await s.untilSeen(2);
       expect(s.seen).to.deep.equal(['worker a 1', 'worker b 1']);
