@@ -36,5 +36,5 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: '1.26'
-          cache-dependency-path: clients/go/go.sum
+          cache-dependency-path: clients/go/**/go.sum
       - run: .ci/run
