@@ -39,6 +39,10 @@ def may_fork_silently() -> bool:
     return "uwsgi" in sys.modules
 
 
+def is_jupyter() -> bool:
+    return "ipykernel" in sys.modules
+
+
 def require_real_threads() -> None:
     """A call of gRPC in a green thread would block all others, including the timer of its time limit."""
     gevent, eventlet = sys.modules.get("gevent.monkey"), sys.modules.get("eventlet.patcher")

@@ -6,7 +6,8 @@ import asyncio
 from concurrent.futures import Future
 from typing import TypeVar
 
-from ._signals import result_of
+from ._hosts import is_jupyter
+from ._signals import result_of, waking_loop
 
 T = TypeVar("T")
 
@@ -19,4 +20,7 @@ def wait(future: Future[T]) -> T:
 
 
 async def wait_async(future: Future[T]) -> T:
+    if is_jupyter():  # Its handler for an interrupt does not wake an idle loop.
+        with waking_loop():
+            return await asyncio.wrap_future(future)
     return await asyncio.wrap_future(future)
