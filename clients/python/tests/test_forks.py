@@ -70,7 +70,8 @@ def test_the_child_of_a_handler_dies_of_sigterm(address):
     def handle(job):
         until(lambda: signal.getsignal(signal.SIGINT) is not signal.default_int_handler)
         if (child := os.fork()) == 0:
-            signal.pause()
+            time.sleep(30)
+            os._exit(0)
         os.kill(child, signal.SIGTERM)
         print(os.waitpid(child, 0)[1])
         worker.stop()

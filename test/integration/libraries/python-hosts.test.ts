@@ -51,7 +51,7 @@ describe('the Python library @extended', () => {
   const started: Program[] = [];
   let folder: string;
   let server: ServerProcess;
-  let squares: Program;
+  let squares: Program | undefined;
 
   function start(...args: readonly string[]): Program {
     const variables = {
@@ -98,12 +98,12 @@ describe('the Python library @extended', () => {
     }
     cpSync(join(ROOT, 'test/clients/hosts'), folder, { recursive: true });
     start('-c', SQUARES);
-    squares = started.pop()!;
+    squares = started.pop();
   });
   // SIGKILL would leave the children of a server running.
   afterEach(() => Promise.all(started.splice(0).map((program) => program.end('SIGTERM'))));
   after(async () => {
-    if (folder === undefined) return;
+    if (squares === undefined) return;
     await squares.end('SIGKILL');
     await server.dispose();
     rmSync(folder, { recursive: true });

@@ -73,7 +73,7 @@ class _Handler:
             self._react()
         elif callable(self.previous):
             self.previous(self.number, frame)
-        elif self._is_current():
+        elif self._pid != os.getpid() or self._is_current():
             signal.signal(self.number, self.previous)
             signal.raise_signal(self.number)
 
