@@ -45,4 +45,4 @@ export { EncodedJson } from './connect/job-content.ts';
 export { CommitRejected } from './connect/job-committer.ts';
 export { findDeadPredecessors } from './jobs/dead-predecessors.ts';
 export { isTransactionLost } from './transaction/transaction-errors.ts';
-export { HOLD_PART } from './queue/remote-member.ts';
+export { HOLD_PART } from './queue/share-record.ts';

@@ -4,12 +4,6 @@ import type { ResumedRecord } from './lock-takeover.ts';
 import type { JobDemand } from './share-fetcher.ts';
 import type { ShareRecord } from './share-record.ts';
 
-/**
- * A remote worker that hears nothing needs time to notice that. So a member that holds jobs aborts a job's
- * signal while this part of its lock is still left.
- */
-export const HOLD_PART = 0.45;
-
 export interface RemoteMember<K, V> {
   /**
    * The member ID, as built by `formatStreamMember`. The consumer rejoins with the same ID if the group

@@ -21,7 +21,6 @@ import { JobCompletion } from './job-completion.ts';
 import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 import type { PendingResults } from './pending-results.ts';
-import { HOLD_PART } from './remote-member.ts';
 
 /**
  * How a closing consumer leaves its running jobs locked, so that a remote worker can resume them after
@@ -77,6 +76,11 @@ const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
  * be late and clocks can drift.
  */
 const LOCK_MARGIN = 0.05;
+/**
+ * A remote worker that hears nothing needs time to notice that. So a member that holds jobs aborts a job's
+ * signal while this part of its lock is still left.
+ */
+export const HOLD_PART = 0.45;
 /** A held job is renewed this often in a lock duration, which leaves it enough time for a failover. */
 const HELD_RENEWALS = 10;
 

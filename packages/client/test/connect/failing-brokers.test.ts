@@ -30,7 +30,8 @@ describe('calls with a short sendTimeout @extended', () => {
           await fixture.until(succeed);
           // The controller needs up to 9 s to replace a leader.
           expect(fixture.nowMs - startMs).to.be.below(15_000);
-          for (const _ of range(10)) expect(await callAll()).to.deep.equal(calls.map(() => 'no error'));
+          for (let round = 0; round < 10; round++)
+            expect(await callAll()).to.deep.equal(calls.map(() => 'no error'));
         }, OPTIONS));
 
   for (const isWarm of [true, false])
@@ -64,7 +65,7 @@ describe('a flow whose commit gets no response', () => {
       const outcome = failureOf(application(fixture, 'web').addFlow({ queue: 'jobs', data: 1 }));
       await fixture.until(async () => (await fixture.values('jobs')).length > 0);
       isArmed = false;
-      const [{ transactionalId }] = (await fixture.admin.transactions.list()).transactions;
+      const { transactionalId } = (await fixture.admin.transactions.list()).transactions[0]!;
       await using operator = new Producer({
         ...fixture.main.options,
         config: { 'transactional.id': transactionalId },

@@ -77,8 +77,9 @@ const mayBeStored = ({ error }: TidemarkError): boolean => MAY_BE_STORED.include
 const isDebounced = ({ debounceMs }: NewJobOutput): boolean => debounceMs !== undefined;
 
 /**
- * Adds the jobs in their order. Of the debounced jobs with one ID and key, only the last is sent. If the leader
- * dropped the others instead, it would not know their retry IDs, and their retries would replace the last one.
+ * Adds the jobs in their order. Of the debounced jobs with one ID and key, only the last is sent. If the
+ * leader dropped the others instead, it would not know their retry IDs, and their retries would replace the
+ * last one.
  */
 async function addAll(
   jobs: readonly NewJobOutput[],

@@ -1,10 +1,11 @@
-// Keeps the promise of `WorkerStarted.hold_ms`: whenever the worker hears from this stream, each of its running
-// jobs is locked for that much longer, or was reported as lost.
+// Keeps the promise of `WorkerStarted.hold_ms`: whenever the worker hears from this stream, each of its
+// running jobs is locked for that much longer, or was reported as lost.
 //
 // - The in-process client gives up a job while `HOLD_PART` of its lock is left. That covers a crash of this
 //   broker at any time, also while it cannot reach the leader.
 // - A stream that ends renews its locks for `lockMs`.
-// - A resumed stream does not know how much is left of the locks, so it is silent until it has taken them over.
+// - A resumed stream does not know how much is left of the locks, so it is silent until it has taken them
+//   over.
 // - The stream ends if the queue's locks become shorter, so that the worker gets the new value.
 
 import { HOLD_PART } from '@tidemark/client/internal';

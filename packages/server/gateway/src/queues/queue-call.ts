@@ -36,7 +36,8 @@ export const callEndedError = (): TidemarkError =>
 
 /**
  * Runs `add` within the limits of a call: checks the write permission, reserves `bytes` of memory for the
- * jobs, and applies the call's deadline, or `limitMs` if that is shorter. Jobs that are still unsent when the call ends are dropped.
+ * jobs, and applies the call's deadline, or `limitMs` if that is shorter. Jobs that are still unsent when the
+ * call ends are dropped.
  */
 export async function addWithin<Response>(
   context: QueueServiceContext,

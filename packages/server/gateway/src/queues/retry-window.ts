@@ -1,6 +1,6 @@
 // Decides whether the brokers would still recognize an earlier attempt to add a job, for a call with
-// `retry_age_ms`. A job ID is remembered for the queue's deduplication window, in all partitions. A retry ID is
-// remembered for record.id.window.ms, in one partition.
+// `retry_age_ms`. A job ID is remembered for the queue's deduplication window, in all partitions. A retry ID
+// is remembered for record.id.window.ms, in one partition.
 
 import { fieldInRange, queueConfigs } from '@tidemark/api';
 import { errorDetail, type ItemError } from '@tidemark/messages';
@@ -34,7 +34,10 @@ export class RetryWindow {
     this.#recordIdMs = hasGrown ? 0 : usableMs(topic.get('record.id.window.ms'));
   }
 
-  /** Returns for how long the job may still be sent. It is Infinity in a first attempt, and 0 if it is too late. */
+  /**
+   * Returns for how long the job may still be sent. It is Infinity in a first attempt, and 0 if it is too
+   * late.
+   */
   leftMs({ hasUniqueId, hasRecordId }: JobIdentity): number {
     if (this.#ageMs === 0) return Infinity;
     const windowMs = Math.max(hasUniqueId ? this.#jobIdMs : 0, hasRecordId ? this.#recordIdMs : 0);

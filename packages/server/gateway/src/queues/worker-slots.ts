@@ -201,8 +201,8 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   /**
-   * Takes no jobs until each job from `expect` is locked for this stream, is lost, or has a result. The promise
-   * resolves then.
+   * Takes no jobs until each job from `expect` is locked for this stream, is lost, or has a result. The
+   * promise resolves then.
    */
   pauseUntilResumed(): Promise<void> {
     const running = [...this.#deliveries.values()].filter(({ state }) => state === 'running');

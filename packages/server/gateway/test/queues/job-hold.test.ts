@@ -40,7 +40,13 @@ async function prepare(fixture: ClientFixture, start: WorkerStart = {}) {
   let rivalMs = Infinity;
   queue.process(() => void (rivalMs = fixture.nowMs));
   return {
-    ...{ own: own!, other: other!, leader, first, worker, seen, jobs, setLock },
+    own: own!,
+    other: other!,
+    leader,
+    first,
+    seen,
+    jobs,
+    setLock,
     resume({ address }: typeof leader, liveness = { heartbeatIntervalMs: 500 }) {
       seen.isStarted = false;
       return worker.connect(address, { ...worker.nextStart(), liveness });

@@ -20,8 +20,11 @@ const outcomeOf = ({ error, duplicate }: Pick<AddJobResultOutput, 'duplicate' | 
 
 class Scene {
   readonly runs: unknown[] = [];
+  readonly fixture: ClientFixture;
 
-  constructor(readonly fixture: ClientFixture) {}
+  constructor(fixture: ClientFixture) {
+    this.fixture = fixture;
+  }
 
   async add(at: number, jobs: NewJob[], retryAgeMs = 0): Promise<string[]> {
     const { results } = await this.#broker(at).unary(queueService.AddJobs, { queue, jobs, retryAgeMs }, LONG);

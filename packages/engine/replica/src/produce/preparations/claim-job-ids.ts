@@ -1,6 +1,6 @@
 // Claims the job IDs of the records, so that no other partition takes them before the append. A claim that
-// was lost during a wait is acquired again. A record that repeats a record ID claims nothing, so the retry of a
-// debounced job replaces neither its original nor a later job.
+// was lost during a wait is acquired again. A record that repeats a record ID claims nothing, so the retry of
+// a debounced job replaces neither its original nor a later job.
 //
 // Contract: a request with job IDs holds back the later requests of its producer, also those without IDs,
 // until it is appended or rejected.
