@@ -21,7 +21,7 @@ import {
   type ProcessedPartition,
   type SourceRecord,
 } from './processed-partitions.ts';
-import { RecordAttempts, type AttemptOptions } from './record-attempts.ts';
+import { RecordAttempts, type AttemptOptions, type Outcome } from './record-attempts.ts';
 import { BASE_ROUND_RECORDS, RoundSize } from './round-size.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import type { TimeLimit } from './time-limit.ts';
@@ -269,7 +269,7 @@ export class TopicProcessor<T> implements WorkerLoop {
     // The wait is short, because a rebalance needs the next poll.
     if (!suspects.tryEnter(this) && !(await suspects.enter(this, POLL_MS, closing))) return false;
     try {
-      return await this.#attempt(partition, record, closing);
+      return this.#addToRound(partition, record, await this.#attempt(partition, record, closing));
     } finally {
       suspects.leave(this);
     }
@@ -295,7 +295,7 @@ export class TopicProcessor<T> implements WorkerLoop {
         retries.begin(offset, retries.usedAttempts(offset) + 1);
         await this.#write([], [notedOffset(partition, offset)]);
       }
-      const isDone = await this.#attempt(partition, record, closing);
+      const isDone = this.#addToRound(partition, record, await this.#attempt(partition, record, closing));
       // Until this commit, a crash of another handler would use an attempt of this record.
       await this.#commit();
       return isDone;
@@ -304,16 +304,21 @@ export class TopicProcessor<T> implements WorkerLoop {
     }
   }
 
-  async #attempt(
+  /**
+   * Returns undefined if the worker has begun to close or lost the partition while it waited for the gate.
+   */
+  #attempt(
     partition: ProcessedPartition,
     record: SourceRecord,
     closing: AbortSignal,
-  ): Promise<boolean> {
-    // This may have changed during the wait for the gate.
-    if (closing.aborted || partition.hasEnded) return false;
+  ): Promise<Outcome> | undefined {
+    return closing.aborted || partition.hasEnded ? undefined : this.#attempts.run(partition, record);
+  }
+
+  /** Returns true if the record is processed. */
+  #addToRound(partition: ProcessedPartition, record: SourceRecord, outcome: Outcome | undefined): boolean {
     const round = this.#round;
-    const outcome = await this.#attempts.run(partition, record);
-    if (outcome.kind === 'void') return false;
+    if (outcome === undefined || outcome.kind === 'void') return false;
     if (outcome.isStuck) round.stuck.set(partition, outcome.kind === 'waits' ? outcome.delayMs : 0);
     if (outcome.kind === 'waits') {
       this.#partitions.pause(partition, outcome.delayMs);
