@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import {
   connect,
-  constants,
   createSecureServer,
   type ClientHttp2Session,
   type Http2SecureServer,
@@ -97,11 +96,13 @@ export class FaultyProxy {
     const losses = new Set<Direction>();
     const passes = (direction: Direction): boolean =>
       !losses.has(direction) && !client.closed && !client.destroyed;
-    const broker = session.request(headers).on('error', (error: Error) => client.destroy(error));
+    const cancellation = new AbortController();
+    const broker = session.request(headers, { signal: cancellation.signal }).on('error', (error: Error) => client.destroy(error));
     this.#losses.add(losses);
     client.on('close', () => {
       this.#losses.delete(losses);
-      broker.close(constants.NGHTTP2_CANCEL);
+      // `broker.close` would first end the request, which a broker takes for a clean stop.
+      cancellation.abort();
     });
     client.on('data', (bytes) => passes('requests') && broker.writable && broker.write(bytes));
     client.on('end', () => passes('requests') && broker.end());
