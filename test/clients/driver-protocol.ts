@@ -31,7 +31,7 @@ export interface Settings {
 }
 
 /** A driver passes each value as bytes or null. */
-export type Headers = Readonly<Record<string, Buffer | null>>;
+type Headers = Readonly<Record<string, Buffer | null>>;
 
 export interface NewItem {
   /** JSON, in which a BigInt is an integer. It can also be a Buffer, `TOMBSTONE` or NaN. */
@@ -73,7 +73,7 @@ export interface Item {
   readonly spanId?: string;
 }
 
-export interface HandlerOptions {
+interface HandlerOptions {
   /** With asyncio, the handler blocks the event loop. */
   readonly blocks?: boolean;
   readonly maxProcessingMs?: number;

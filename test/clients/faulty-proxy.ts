@@ -97,7 +97,9 @@ export class FaultyProxy {
     const passes = (direction: Direction): boolean =>
       !losses.has(direction) && !client.closed && !client.destroyed;
     const cancellation = new AbortController();
-    const broker = session.request(headers, { signal: cancellation.signal }).on('error', (error: Error) => client.destroy(error));
+    const broker = session
+      .request(headers, { signal: cancellation.signal })
+      .on('error', (error: Error) => client.destroy(error));
     this.#losses.add(losses);
     client.on('close', () => {
       this.#losses.delete(losses);

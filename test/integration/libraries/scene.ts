@@ -31,7 +31,7 @@ interface Part {
   readonly proxyAddress: string;
 }
 
-export const portOf = (address: string): number => Number(address.split(':').at(-1));
+const portOf = (address: string): number => Number(address.split(':').at(-1));
 
 export function createScene(stage: Stage, part: Part) {
   const { broker, admin } = stage;

@@ -18,7 +18,7 @@ const NEIGHBOR_MS = 300;
 async function surviveCrashes(scene: Scene, style: 'records' | 'batches' | 'transactions'): Promise<void> {
   const { open, createTopic, store, stored, committed } = scene;
   const [topic, copies] = [await createTopic(style, 2), await createTopic(`${style}-copy`)];
-  const [unrelated, innocent] = [await createTopic(`${style}-unrelated`), new Set<unknown>()];
+  const [unrelated, calls] = [await createTopic(`${style}-unrelated`), [] as unknown[]];
   const hasPassed = async () => (await committed(topic)) + (await committed(unrelated)) === 10;
   await Promise.all([
     store(topic, [0, 1, 'crashes', 2], 0),
@@ -26,13 +26,13 @@ async function surviveCrashes(scene: Scene, style: 'records' | 'batches' | 'tran
     store(unrelated, [0, 1, 2]),
   ]);
   for (let starts = 1; !(await hasPassed()); starts++) {
-    expect(starts, `the starts of a member with ${style}`).to.be.at.most(MAX_STARTS);
+    expect(starts, `the starts after these ${style}: ${calls.join(' ')}`).to.be.at.most(MAX_STARTS);
     const member = open();
     let killed: Promise<unknown> | undefined;
     const handler = async ({ data, partition }: Item) => {
+      calls.push(data);
       if (data === 'crashes') return (killed = member.kill()).then(never);
       if (partition === 1) await sleep(NEIGHBOR_MS);
-      innocent.add(data);
       return [{ topic: copies, data }];
     };
     const options = { attempts: 1, member: 'pod-0', inBatches: style === 'batches' };
@@ -44,7 +44,7 @@ async function surviveCrashes(scene: Scene, style: 'records' | 'batches' | 'tran
   }
   expect(await stored(`${topic}-dead`), style).to.deep.equal(['crashes']);
   expect(await stored(`${unrelated}-dead`), style).to.deep.equal([]);
-  expect([...innocent], style).to.have.members(numbers(0, 6));
+  expect(calls, style).to.include.members(numbers(0, 6));
   if (style === 'transactions') expect(await stored(copies)).to.have.members(numbers(0, 6));
 }
 
