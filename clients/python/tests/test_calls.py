@@ -63,6 +63,13 @@ def test_a_host_that_ignores_the_check_after_a_cancelled_call_is_skipped(broker,
             assert [connections._next_address() for _ in range(2)] == [broker.address] * 2
 
 
+def test_a_call_that_an_old_broker_lacks_is_not_repeated(broker, client):
+    sent = start_send(client)
+    broker.accept("ProduceRecords").fail("UNIMPLEMENTED", "Received http2 header with status: 404")
+    broker.accept("ProduceRecords").fail("UNIMPLEMENTED", "The server does not implement the method /a/B")
+    assert sent.exception().name == "UNSUPPORTED_VERSION"
+
+
 def test_a_final_error_has_the_name_and_advice_of_the_broker(broker, client):
     sent = start_send(client)
     broker.accept("ProduceRecords").fail("PERMISSION_DENIED", "TOPIC_AUTHORIZATION_FAILED: add an ACL")

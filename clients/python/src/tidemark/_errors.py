@@ -158,6 +158,9 @@ def from_status(failure: grpc.RpcError) -> TidemarkError:
     name, message = named.groups() if named else (status, text)
     if status in _FINAL_STATUSES:
         return _FINAL_STATUSES[status](name, message)
+    # A proxy without a broker responds with the same status, but with another text.
+    if status == "UNIMPLEMENTED" and text.startswith("The server does not implement the method"):
+        return ConflictError("UNSUPPORTED_VERSION", f"{text}; upgrade the broker")
     if name == "MESSAGE_TOO_LARGE" or "larger than max" in text:
         return InvalidRequestError("MESSAGE_TOO_LARGE", message)
     if re.search("last error: .*(Socket closed|Connection reset)", text):
