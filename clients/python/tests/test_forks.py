@@ -74,6 +74,10 @@ def test_the_child_of_a_handler_dies_of_sigterm(address):
             os._exit(0)
         os.kill(child, signal.SIGTERM)
         print(os.waitpid(child, 0)[1])
+        # A handler in Python could not end a child that is stuck in native code.
+        if (child := os.fork()) == 0:
+            os._exit(signal.getsignal(signal.SIGTERM) != signal.SIG_DFL)
+        print(os.waitpid(child, 0)[1])
         worker.stop()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     with tidemark.connect(address) as client:
@@ -81,4 +85,4 @@ def test_the_child_of_a_handler_dies_of_sigterm(address):
         worker = client.queue('pool').process(handle)
         client.run()
     """
-    assert output_of(address, source) == ["15"]
+    assert output_of(address, source) == ["15", "0"]
