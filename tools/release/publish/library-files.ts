@@ -14,9 +14,9 @@ export function writePythonPackage(output: string): void {
 }
 
 /**
- * Writes an archive of the Go module, renamed to `path`, and of its module `otel` to the folder `output`. Go downloads a module from
- * the repository that its path names, which only the owner knows. Rejects if the renamed module does not
- * compile.
+ * Writes an archive of the Go module, renamed to `path`, and of its module `otel` to the folder `output`. Go
+ * downloads a module from the repository that its path names, which only the owner knows. Rejects if the
+ * renamed module does not compile.
  */
 export async function writeGoModule(
   path: string,

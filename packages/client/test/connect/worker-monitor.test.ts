@@ -10,11 +10,11 @@ function monitored() {
   const loop = { handlers: { running: 0, abandoned: 0, isFull: false }, readError: undefined };
   return {
     monitor,
-    stateAfter(ms: number) {
+    stateAfter: (ms: number) => {
       nowMs += ms;
       return monitor.status(loop).state;
     },
-    async heartbeat() {
+    heartbeat: async () => {
       const response = Promise.resolve({ error: null });
       monitor.contact.watch(response);
       await response;

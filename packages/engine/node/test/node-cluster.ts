@@ -23,7 +23,9 @@ interface Machine {
   readonly errors: readonly string[];
   /** Stops the node, and starts it again on a disk without free space. */
   readonly restartFull: () => Promise<Machine>;
-  /** Starts the node again after it was closed. `prepare` can add faults to the storage of the new process. */
+  /**
+   * Starts the node again after it was closed. `prepare` can add faults to the storage of the new process.
+   */
   readonly startAgain: (prepare?: (disk: SimDisk, store: SimKeyValueStore) => void) => Promise<Machine>;
   readonly disk: SimDisk;
 }
