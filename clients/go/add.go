@@ -52,6 +52,9 @@ type AddResult struct {
 }
 
 func (q *Queue[T]) newJob(data T, o AddOptions) (job *pb.NewJob, err error) {
+	if err := cmp.Or(requireUnit("Timeout", o.Timeout), requireUnit("Backoff", o.Backoff), requireUnit("Debounce", o.Debounce)); err != nil {
+		return nil, err
+	}
 	job = &pb.NewJob{
 		Id: o.ID, Revision: clamp32(o.Revision), Key: o.Key, Name: o.Name, TimeoutMs: milliseconds(o.Timeout),
 		Attempts: optional(clamp32(o.Attempts)), BackoffMs: optional(milliseconds(o.Backoff)), Jitter: optional(o.Jitter),

@@ -76,6 +76,9 @@ func Connect(addresses string, options *ClientOptions) (*Client, error) {
 	if o.SendTimeout < 0 || o.ShutdownTimeout < 0 {
 		return nil, invalid("SendTimeout or ShutdownTimeout is negative; use 0 for the default")
 	}
+	if err := cmp.Or(requireUnit("SendTimeout", o.SendTimeout), requireUnit("ShutdownTimeout", o.ShutdownTimeout)); err != nil {
+		return nil, err
+	}
 	o.SendTimeout = cmp.Or(o.SendTimeout, 2*time.Minute)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 30*time.Second)
 	o.Middleware = slices.Clone(o.Middleware)

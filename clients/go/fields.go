@@ -31,6 +31,15 @@ func clamp32[T int | int64](number T) int32 {
 
 func milliseconds(duration time.Duration) int32 { return clamp32(duration.Milliseconds()) }
 
+// requireUnit refuses a duration such as `Timeout: 30`, which compiles but would be cut to 0 ms. One nanosecond
+// is accepted, because it is the usual way to ask for no time where 0 selects the default.
+func requireUnit(option string, duration time.Duration) error {
+	if duration > time.Nanosecond && duration < time.Millisecond {
+		return invalid("%s is %v, below the minimum of 1ms; give it a unit, as in %d * time.Second", option, duration, duration)
+	}
+	return nil
+}
+
 // cutText returns valid UTF-8, without which a message cannot be encoded.
 func cutText(text string, maxBytes int) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "?")

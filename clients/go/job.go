@@ -120,6 +120,9 @@ func (q *Queue[T]) Process(ctx context.Context, handler func(context.Context, *J
 		if o.Concurrency < 1 || o.Concurrency > 1000 {
 			return invalid("Concurrency is %d; use 1 to 1000", o.Concurrency)
 		}
+		if err := requireUnit("MaxProcessingTime", o.MaxProcessingTime); err != nil {
+			return err
+		}
 		return q.ensure(ctx)
 	}
 	handle := func(ctx context.Context, delivered *pb.DeliveredJob, report *jobReport) (*pb.CompleteJob, observers, error) {

@@ -130,6 +130,9 @@ func consume[T any](ctx context.Context, topics []*Topic[T], group string, o Pro
 	o.MaxProcessingTime = cmp.Or(o.MaxProcessingTime, time.Hour)
 	o.Pauser = cmp.Or(o.Pauser, &Pauser{})
 	setUp := func(ctx context.Context) error {
+		if err := cmp.Or(requireUnit("Backoff", o.Backoff), requireUnit("MaxProcessingTime", o.MaxProcessingTime)); err != nil {
+			return err
+		}
 		switch {
 		case min(o.Concurrency, o.Attempts, o.MaxRecords) < 0 || min(o.Backoff, o.MaxProcessingTime) < 0:
 			return invalid("a field of ProcessOptions is negative; use 0 for its default")

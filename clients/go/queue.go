@@ -1,6 +1,7 @@
 package tidemark
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -50,7 +51,11 @@ func NewQueue[T any](client *Client, name string, options *QueueOptions) *Queue[
 	if o.Backoff != 0 {
 		declared.Backoff = &pb.QueueBackoff{InitialMs: o.Backoff.Milliseconds()}
 	}
+	mistake := cmp.Or(requireUnit("Backoff", o.Backoff), requireUnit("DeduplicationWindow", o.DeduplicationWindow))
 	declaration := newDeclaration(fullName, func(ctx context.Context) error {
+		if mistake != nil {
+			return mistake
+		}
 		return client.invoke(ctx, call{
 			method: pb.AdminService_DeclareQueue_FullMethodName, firstAttempt: longAttempt,
 			response: &pb.DeclareQueueResponse{},
@@ -61,7 +66,7 @@ func NewQueue[T any](client *Client, name string, options *QueueOptions) *Queue[
 		})
 	})
 	q := &Queue[T]{client, name, o.Codec, declaration, declaration}
-	if proto.Size(declared) == 0 && o.Partitions == 0 && o.ReplicationFactor == 0 {
+	if mistake == nil && proto.Size(declared) == 0 && o.Partitions == 0 && o.ReplicationFactor == 0 {
 		// The brokers create such a queue by themselves.
 		q.declaration = newDeclaration(fullName, declaration.create)
 		q.exists.Store(true)
