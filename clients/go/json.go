@@ -15,6 +15,7 @@ import (
 	"math/big"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -37,6 +38,9 @@ func marshalJSON(data any) ([]byte, error) {
 		return nil, err
 	}
 	text := bytes.TrimSuffix(buffer.Bytes(), []byte("\n"))
+	if string(text) == "{}" && hasOnlyUnexportedFields(reflect.ValueOf(data)) {
+		return nil, fmt.Errorf("%T has no exported field, so it would be stored as {}; begin the names of its fields with capital letters", data)
+	}
 	if !hasLongNumber(text) && !bytes.Contains(text, []byte(`\ufffd`)) && !bytes.Contains(text, []byte("\ufffd")) {
 		return text, nil
 	}
@@ -45,6 +49,17 @@ func marshalJSON(data any) ([]byte, error) {
 		return nil, err
 	}
 	return found.withExponents(text), nil
+}
+
+// hasOnlyUnexportedFields reports whether the value is a struct with fields, all of which encoding/json drops.
+func hasOnlyUnexportedFields(value reflect.Value) bool {
+	value = reflect.Indirect(value)
+	if value.Kind() != reflect.Struct || convertsItself[json.Marshaler](value) {
+		return false
+	}
+	fields := reflect.VisibleFields(value.Type())
+	return !slices.ContainsFunc(fields, reflect.StructField.IsExported) &&
+		slices.ContainsFunc(fields, func(field reflect.StructField) bool { return field.Type.Size() > 0 })
 }
 
 // hasLongNumber reports whether the text has longNumberDigits digits in a row.

@@ -47,3 +47,16 @@ func TestValuesThatJSONWouldChangeAreRefused(t *testing.T) {
 		is(t, decode(Codec{}, []byte(text), new(json.RawMessage)), nil)
 	}
 }
+
+func TestAStructThatWouldLoseAllItsFieldsIsRefused(t *testing.T) {
+	type mail struct{ to string }
+	type optional struct {
+		To string `json:",omitempty"`
+	}
+	for _, data := range []any{mail{"ann"}, &mail{"ann"}} {
+		is(t, errorOf(encode(Codec{}, data)), ErrInvalidRequest)
+	}
+	for _, data := range []any{struct{}{}, optional{}, struct{ optional }{}, map[string]int{}, json.RawMessage("{}")} {
+		is(t, errorOf(encode(Codec{}, data)), nil)
+	}
+}
