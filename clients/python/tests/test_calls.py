@@ -78,6 +78,19 @@ def test_a_final_error_has_the_name_and_advice_of_the_broker(broker, client):
     assert (error.name, error.message) == ("TOPIC_AUTHORIZATION_FAILED", "add an ACL")
 
 
+@pytest.mark.parametrize(
+    ("call", "advice"),
+    [
+        (lambda jobs: jobs.wait(tidemark.AddedJob("a", False)), "the `id` of what `add` has returned"),
+        (lambda jobs: jobs.wait("a", timeout="5"), "timeout is '5'; pass a number of seconds"),
+        (lambda jobs: jobs.process(print, concurrency="3"), "concurrency is '3'; use a number"),
+    ],
+)
+def test_an_argument_of_the_wrong_type_is_named(client, call, advice):
+    with pytest.raises(tidemark.InvalidRequestError, match=advice):
+        call(client.queue("jobs"))
+
+
 def test_a_dead_address_does_not_hide_the_answer_of_a_broker(client, caplog):
     retries = Retries(client._session.connections, "send")
     answer = tidemark.UnavailableError("NOT_ENOUGH_REPLICAS", "start a broker")

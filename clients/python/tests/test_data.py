@@ -81,6 +81,12 @@ def test_a_value_of_another_type_is_not_converted(kind, text):
         read(kind, text)
 
 
+def test_the_error_names_the_field_that_does_not_fit():
+    known = json.loads(make_record(order()).value)
+    with pytest.raises(tidemark.UnrecoverableError, match=r"Order\.replaces: Order\.id: badly formed"):
+        read(Order, json.dumps({**known, "replaces": {**known, "id": "7"}}))
+
+
 def test_a_type_without_a_json_form_is_refused_at_once():
     with pytest.raises(tidemark.InvalidRequestError, match="pass a deserializer"):
         offline.topic("t", type=list[complex])

@@ -56,3 +56,9 @@ os.kill(os.getpid(), 9)"""
     host, port = ended.stdout.split(":")
     with pytest.raises(ConnectionRefusedError):
         socket.create_connection((host, int(port)))
+
+
+def test_a_missing_command_comes_with_an_example(monkeypatch):
+    monkeypatch.setenv("TIDEMARK_COMMAND", "/missing/tidemark")
+    with pytest.raises(RuntimeError, match="packages/cli/dist/main"):
+        testing.Node()

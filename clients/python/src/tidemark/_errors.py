@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
 import re
 from collections.abc import Sequence
@@ -132,9 +133,11 @@ def timed_out(message: str) -> UnavailableError:
 
 
 def require_range(option: str, value: float, low: float, high: float) -> float:
-    if not low <= value <= high:
-        raise invalid(f"{option} is {value}; use a number from {low} to {high}")
-    return value
+    # A value from the environment is often still a str, which cannot be compared with a number.
+    with contextlib.suppress(TypeError):
+        if low <= value <= high:
+            return value
+    raise invalid(f"{option} is {value!r}; use a number from {low} to {high}")
 
 
 # All other statuses are temporary, because proxies also report outages as INTERNAL, UNKNOWN and the like.

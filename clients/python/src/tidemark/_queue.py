@@ -118,6 +118,10 @@ class QueueCore:
         return _require_all(await self.session.adds.add_many(self.name, jobs))
 
     async def wait(self, id: str, timeout: float | None) -> bytes:
+        if not isinstance(id, str):
+            raise invalid(f"id is {id!r}; pass a str, such as the `id` of what `add` has returned")
+        if not (timeout is None or isinstance(timeout, (int, float))):
+            raise invalid(f"timeout is {timeout!r}; pass a number of seconds")
         event = await JobWait(self.session.connections, self.name, id).final_event(timeout)
         if event.type == pb.QUEUE_JOB_EVENT_TYPE_COMPLETED:
             return event.result or b"null"

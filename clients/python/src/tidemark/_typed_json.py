@@ -26,6 +26,9 @@ from ._errors import invalid
 
 Converter = Callable[[Any], Any]
 
+# A converter raises one of these for a value that does not fit its type.
+_MISMATCHES = (TypeError, ValueError, ArithmeticError)
+
 
 def choose_deserializer(kind: Any, deserializer: Deserializer | None) -> Deserializer:
     """Resolves the options `type` and `deserializer`. Raises InvalidRequestError for an unsupported type."""
@@ -88,10 +91,15 @@ def _converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
 
 def _class_converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
     def convert(value: Any) -> Any:
-        # Unknown keys are ignored, so that a producer can add a field before its consumers know it.
-        return kind(
-            **{name: fields[name](each) for name, each in _require(value, dict).items() if name in fields}
-        )
+        arguments = {}
+        for name, each in _require(value, dict).items():
+            # Unknown keys are ignored, so that a producer can add a field before its consumers know it.
+            if name in fields:
+                try:
+                    arguments[name] = fields[name](each)
+                except _MISMATCHES as error:
+                    raise TypeError(f"{kind.__name__}.{name}: {error}") from error
+        return kind(**arguments)
 
     classes[kind] = convert
     try:
@@ -122,7 +130,7 @@ def _first_match(converters: list[Converter], value: Any) -> Any:
     for convert in converters:
         try:
             return convert(value)
-        except (TypeError, ValueError, ArithmeticError) as error:
+        except _MISMATCHES as error:
             errors.append(str(error))
     raise TypeError(", and ".join(errors))
 

@@ -58,7 +58,10 @@ class Node:
     def __init__(self) -> None:
         command = shlex.split(os.environ.get("TIDEMARK_COMMAND") or "tidemark")
         if shutil.which(command[0]) is None:
-            raise RuntimeError(f"{command[0]} was not found; install Tidemark, or set TIDEMARK_COMMAND")
+            raise RuntimeError(
+                f"{command[0]} is not on the PATH, and a shell's alias does not count; "
+                'set TIDEMARK_COMMAND, such as to "node /path/to/tidemark/packages/cli/dist/main.js"'
+            )
         command += ["dev", "--port", "0", "--kafka-port", "0", "--output", "json"]
         self._supervisor = subprocess.Popen(
             [sys.executable, "-I", "-c", _SUPERVISOR, *command],
