@@ -79,10 +79,11 @@ export class CronSchedule {
       const dueMs = schedule.nextAfter(nowMs);
       if (dueMs !== undefined) return { ok: true, schedule, dueMs };
     } catch (cause) {
-      return invalid(
-        expression,
-        `is not valid in time zone ${timeZone.slice(0, 64)}: ${(cause as Error).message}`,
-      );
+      if (!isKnownTimeZone(timeZone, nowMs)) {
+        const advice = 'use an IANA name, such as Europe/Berlin';
+        return failure('INVALID_REQUEST', `the time zone "${timeZone.slice(0, 64)}" is unknown; ${advice}`);
+      }
+      return invalid(expression, `is not valid: ${(cause as Error).message.replace('CronPattern: ', '')}`);
     }
     return invalid(expression, 'never fires: check day, month and year');
   }
@@ -115,6 +116,15 @@ function nextOf({ cron, only }: Part<Cron>, timestampMs: TimestampMs): Timestamp
   if (first === undefined || applies(first)) return first;
   const second = after(first + 2 * DAY_MS);
   return second !== undefined && applies(second) ? second : undefined;
+}
+
+function isKnownTimeZone(timeZone: string, nowMs: TimestampMs): boolean {
+  try {
+    new Cron('* * * * *', { paused: true, timezone: timeZone }).nextRun(new Date(nowMs));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Returns the expressions for `croner`. */

@@ -114,7 +114,11 @@ describe('a cron schedule', () => {
       const result = CronSchedule.parse(expression, 'UTC', Date.parse(START));
       expect(result.ok ? 'accepted' : result.message, expression).to.contain(why);
     }
-    expect(CronSchedule.parse('0 0 12 * * ?', 'Europe/Atlantis', Date.parse(START)).ok).to.equal(false);
+  });
+
+  it('says whether the expression or the time zone is wrong', () => {
+    expect(() => parsed('0 12 * * *', 'Berlin')).to.throw('the time zone "Berlin" is unknown; use an IANA');
+    expect(() => parsed('61 * * * *')).to.throw('is not valid: Invalid value for minute: 61');
   });
 
   it('counts the days before the end of the month in its time zone', () => {
