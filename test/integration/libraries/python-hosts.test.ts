@@ -1,6 +1,8 @@
 // Runs the programs of the guide to Python's hosts in the real hosts. A block of the guide names its file in
 // its first line. The test of the README covers FastAPI.
+import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
@@ -9,7 +11,7 @@ import { hasClientTools, PYTHON, PYTHON_VARIABLES } from '../../clients/toolchai
 import { needs } from '../../requirements.ts';
 import { ROOT } from '../docs/installed-project.ts';
 import { importPostgres, type Postgres } from '../postgresql.ts';
-import { startServer, type ServerProcess } from '../start-server.ts';
+import { CLI, startServer, type ServerProcess } from '../start-server.ts';
 
 const SQUARES = `
 import tidemark
@@ -59,6 +61,7 @@ describe('the Python library @extended', () => {
       PYTHONPATH: `${PYTHON_VARIABLES.PYTHONPATH}:${folder}`,
       HOME: folder,
       TIDEMARK_BROKERS: server.address,
+      TIDEMARK_COMMAND: `'${process.execPath}' '${CLI}'`,
     };
     const program = new Program([PYTHON, ...args], folder, variables);
     started.push(program);
@@ -195,18 +198,22 @@ describe('the Python library @extended', () => {
       if (postgres !== undefined) rmSync(database, { recursive: true });
     });
 
-    it('runs the web server, the worker with its health check and recurring job, and the unit test', async () => {
+    it('runs the web server, the worker with its health check and recurring job, and the tests', async () => {
       const worker = start('manage.py', 'work', '--health-port=0');
       const [web, health] = await Promise.all([urlOf(gunicorn('shop.wsgi')), urlOf(worker)]);
+      // A connection that sends nothing must not block the health check.
+      const idle = connect(Number(new URL(health).port), '127.0.0.1').unref();
+      await once(idle, 'connect');
       expect((await fetch(`${web}/users/ann`, { method: 'POST' })).status).to.equal(200);
       await worker.until(async () => (await fetch(health)).ok && (await read('mails')).length > 0);
       expect(await read('mails')).to.deep.equal([{ text: 'Welcome, ann' }]);
+      idle.destroy();
       const crons = 'import tidemark; print(tidemark.connect().queue("reports").crons()[0].name)';
       expect(await run('-c', crons)).to.deep.equal(['nightly']);
       expect(await worker.end('SIGTERM'), worker.stderr).to.equal(0);
       const tests = start('manage.py', 'test');
       expect(await tests.end(), tests.stderr).to.equal(0);
-      expect(tests.stderr).to.contain('Ran 1 test');
+      expect(tests.stderr).to.contain('Ran 2 tests');
     });
 
     it('loses no attempt to a restart of the database', async () => {
