@@ -50,6 +50,7 @@ describe('the service config', () => {
       'AlterQueue',
       'CommitTransaction',
       'DeclareQueue',
+      'PutRecurringJob',
     ]);
   });
 
