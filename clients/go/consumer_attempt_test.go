@@ -85,6 +85,26 @@ func TestSuspectsWaitOnlyOnceForASlowHandlerAndAreThenNotCounted(t *testing.T) {
 	})
 }
 
+func TestASlowSuspectStaysAloneOnlyInItsLastAttempt(t *testing.T) {
+	for attempts, wait := range map[int]time.Duration{1: time.Minute, 2: suspectPatience} {
+		simulate(t, func(w *world) {
+			handler, call := w.startCountingConsumer("g", &ProcessOptions{Attempts: attempts})
+			call.deliver("1:0", "suspect: true")
+			call.storeReport(`attempt: 1 begun {}`)
+			slow := handler.expect(w, "1:0 #1")
+			call.deliver("2:0")
+			time.Sleep(wait)
+			synctest.Wait()
+			equal(w, len(handler), attempts-1)
+			slow.finish(nil)
+			if attempts == 1 {
+				call.confirm("1:0")
+			}
+			handler.expect(w, "2:0 #1")
+		})
+	}
+}
+
 func TestAStuckHandlerIsAbandonedUpToALimit(t *testing.T) {
 	simulate(t, func(w *world) {
 		handler, call := w.startCountingConsumer("g", &ProcessOptions{MaxProcessingTime: time.Second, Concurrency: 1})

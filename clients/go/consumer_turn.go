@@ -37,7 +37,7 @@ type turn struct {
 	ctx      context.Context
 	watchdog watchdog
 
-	// isForSuspect means that the first record may have crashed a process. isAlone means that no other turn runs.
+	// isForSuspect means that the first record may have crashed a process. isAlone means that it begins alone.
 	isForSuspect, isAlone bool
 	leaveGate             func()
 
@@ -62,6 +62,10 @@ func (t *turn) run() {
 	if t.leaveGate == nil || !t.take() || !t.beginAttempt() {
 		t.end()
 		return
+	}
+	// A last attempt stays alone however slow it is, or the crash of another record would make it a dead letter.
+	if t.isAlone && t.attempt < c.options.Attempts {
+		t.leaveGate = c.client.gate.shareIfSlow()
 	}
 
 	// No call begins later than maxTurnTime after the first, so one deadline serves all calls of the turn.

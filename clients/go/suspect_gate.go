@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A suspect waits this long for the running handlers, so that a slow one does not stop all partitions.
+// A suspect waits this long for the running handlers, and keeps others waiting this long, so that a slow handler
+// does not stop all partitions.
 const suspectPatience = 10 * time.Second
 
 // A suspectGate lets a record that may have crashed a process run alone among all consumers of a client. A further
@@ -34,7 +35,8 @@ func (g *suspectGate) share(stop <-chan struct{}) (leave func()) {
 }
 
 // take waits until the caller is alone, or else shares the gate with slow turns. It returns nil if stop is closed
-// first. It waits for other suspects without a limit, because they would get the blame for the caller's crash.
+// first. It waits for a suspect that runs alone without a limit, because that one would get the blame for the
+// caller's crash; see shareIfSlow.
 func (g *suspectGate) take(stop <-chan struct{}) (leave func(), isAlone bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -60,7 +62,28 @@ func (g *suspectGate) take(stop <-chan struct{}) (leave func(), isAlone bool) {
 		}
 	}
 	g.isTaken = true
-	return func() { g.change(func() { g.isTaken = false }) }, true
+	return g.open, true
+}
+
+func (g *suspectGate) open() { g.change(func() { g.isTaken = false }) }
+
+// shareIfSlow turns the suspect that runs alone into a slow sharing turn after suspectPatience. The result replaces
+// the function from take.
+func (g *suspectGate) shareIfSlow() (leave func()) {
+	shared := make(chan func(), 1)
+	timer := time.AfterFunc(suspectPatience, func() {
+		g.change(func() {
+			shared <- g.join()
+			g.isTaken, g.slow, g.round = false, g.sharing, g.round+1
+		})
+	})
+	return func() {
+		if timer.Stop() {
+			g.open()
+		} else {
+			(<-shared)()
+		}
+	}
 }
 
 func (g *suspectGate) join() (leave func()) {

@@ -31,7 +31,7 @@ const OMISSIONS: readonly Omission[] = [
     library: 'python',
     name: 'runs a suspect next to other records',
     file: 'clients/python/src/tidemark/_group_worker.py',
-    find: 'self._session.gate.enter(alone=first.suspect) as is_alone',
+    find: 'gate as is_alone',
     replace: '__import__("contextlib").nullcontext(first.suspect) as is_alone',
     scenario: 'and not of its neighbors',
     error: 'to deeply equal',

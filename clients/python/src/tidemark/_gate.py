@@ -9,7 +9,8 @@ from collections.abc import AsyncIterator
 
 from ._runtime import Changes, first_of
 
-# A suspect does not wait for a handler that has been running this long, because that would stop all others.
+# A turn that has been running this long is slow, and must not stop all others. So suspects do not wait for
+# it, and if it is a suspect itself, it shares the gate from then on.
 PATIENCE_SECONDS = 10.0
 
 
@@ -20,31 +21,49 @@ class Gate:
         self._entered_at: dict[object, float] = {}
         """The turns that are running, the oldest first."""
         self._suspects = asyncio.Lock()
-        self._is_closed = False
+        self._holder: object | None = None
+        """The suspect that has the lock. It runs alone, or waits for the running turns to end."""
         self._changes = Changes()
 
     @contextlib.asynccontextmanager
-    async def enter(self, *, alone: bool) -> AsyncIterator[bool]:
-        """Waits until the turn may run. Yields whether it has the client to itself."""
-        if alone:
-            await asyncio.sleep(0)  # The turns that have waited for the previous suspect go first.
-            async with self._suspects:
-                self._is_closed = True
-                try:
-                    if await self._wait_until_empty():
-                        yield True
-                        return
-                finally:
-                    self._is_closed = False
-                    self._changes.notify()
-        await self._changes.until(lambda: not self._is_closed)
-        self._entered_at[turn := object()] = time.monotonic()
+    async def enter(self, *, alone: bool, is_last_attempt: bool) -> AsyncIterator[bool]:
+        """Waits until the turn may run. Yields whether it has the client to itself.
+
+        A last attempt stays alone however slow it is, or the crash of another record would make it dead.
+        """
+        turn, timer = object(), None
+        if not (is_alone := alone and await self._take(turn)):
+            await self._changes.until(lambda: self._holder is None)
+        self._entered_at[turn] = time.monotonic()
+        if is_alone and not is_last_attempt:
+            timer = asyncio.get_running_loop().call_later(PATIENCE_SECONDS, self._open)
         try:
-            yield False
+            yield is_alone
         finally:
             del self._entered_at[turn]
-            if self._is_closed:
+            if timer:
+                timer.cancel()
+            if self._holder is turn:
+                self._open()
+            elif self._holder:
                 self._changes.notify()
+
+    async def _take(self, turn: object) -> bool:
+        """Closes the gate. Opens it again and returns False if a slow turn is running."""
+        await asyncio.sleep(0)  # The turns that have waited for the previous suspect go first.
+        await self._suspects.acquire()
+        self._holder, is_alone = turn, False
+        try:
+            is_alone = await self._wait_until_empty()
+        finally:
+            if not is_alone:
+                self._open()
+        return is_alone
+
+    def _open(self) -> None:
+        self._holder = None
+        self._changes.notify()
+        self._suspects.release()
 
     async def _wait_until_empty(self) -> bool:
         while self._entered_at:

@@ -129,7 +129,8 @@ class GroupWorker(GroupMember):
             return
         is_single = first.suspect or used > 0 or first.offset in partition.singles
         turn = _Turn(self._handler, used + 1, is_single=is_single)
-        async with self._slots, self._session.gate.enter(alone=first.suspect) as is_alone:
+        gate = self._session.gate.enter(alone=first.suspect, is_last_attempt=turn.attempt >= self._attempts)
+        async with self._slots, gate as is_alone:
             # The wait can be long enough for a pause, a recall or a new stream.
             if not (backlog.records and backlog.records[0] is first and self._is_workable(partition)):
                 return

@@ -1,9 +1,12 @@
 // Lets a suspect run alone among the topic workers of a client, so that a crash costs only the guilty record
 // an attempt. Other records share the gate, and wait while a suspect has it or waits for it.
 import { deferred, settledUntil, withTimeout, type Deferred } from '@tidemark/async';
-import type { Clock } from '@tidemark/core';
+import type { Clock, Timer } from '@tidemark/core';
 
-/** A suspect waits this long for running handlers, so that a slow one does not stop all workers. */
+/**
+ * A suspect waits this long for running handlers, and keeps others waiting this long, so that a slow handler
+ * does not stop all workers.
+ */
 const MAX_WAIT_MS = 10_000;
 
 /** A `turn` is the worker that calls a handler, which it does for one record at a time. */
@@ -16,6 +19,8 @@ export class SuspectGate {
   readonly #suspects = new Set<object>();
   /** The ordinary turns that come before the next suspect, so that many suspects do not starve them. */
   readonly #waiting = new Set<object>();
+  /** The suspect that runs alone. */
+  #holder: { readonly turn: object; readonly timer: Timer | undefined } | undefined;
   #change: Deferred | undefined;
 
   constructor(clock: Clock) {
@@ -39,23 +44,49 @@ export class SuspectGate {
     return this.#running.has(turn);
   }
 
-  /** Begins the turn of a suspect. Resolves with false if it must run together with other handlers. */
-  async enterAlone(turn: object, signal: AbortSignal): Promise<boolean> {
+  /**
+   * Begins the turn of a suspect, `alone` or `shared` with slow handlers. It must try again `later` if
+   * another suspect still runs alone, because that one would get the blame for its crash.
+   *
+   * A last attempt stays alone however slow it is, or the crash of another record would make it dead.
+   */
+  async enterAlone(
+    turn: object,
+    isLastAttempt: boolean,
+    signal: AbortSignal,
+  ): Promise<'alone' | 'later' | 'shared'> {
     const isAlone = (): boolean => this.#running.size === 0 && this.#isFirstSuspect(turn);
     this.#suspects.add(turn);
     await this.#until(() => this.#slow.size > 0 || isAlone(), MAX_WAIT_MS, signal);
-    const hasGate = isAlone();
-    if (!hasGate) {
-      if (this.#slow.size === 0 && !signal.aborted) for (const each of this.#running) this.#slow.add(each);
-      this.leave(turn);
+    if (isAlone()) {
+      const share = (): void => {
+        this.#slow.add(turn);
+        this.#letOthersIn(turn);
+      };
+      this.#holder = { turn, timer: isLastAttempt ? undefined : this.#clock.setTimer(MAX_WAIT_MS, share) };
+      this.#running.add(turn);
+      return 'alone';
     }
-    this.#running.add(turn);
-    return hasGate;
+    const mayShare = this.#holder === undefined;
+    if (mayShare && this.#slow.size === 0 && !signal.aborted)
+      for (const each of this.#running) this.#slow.add(each);
+    this.#letOthersIn(turn);
+    if (mayShare) this.#running.add(turn);
+    return mayShare ? 'shared' : 'later';
   }
 
   leave(turn: object): void {
     this.#running.delete(turn);
     this.#slow.delete(turn);
+    this.#letOthersIn(turn);
+  }
+
+  /** From now on, the turn keeps no other one waiting. */
+  #letOthersIn(turn: object): void {
+    if (this.#holder?.turn === turn) {
+      this.#holder.timer?.cancel();
+      this.#holder = undefined;
+    }
     // A suspect that gives up waiting behind another one has no gate to pass on.
     if (this.#isFirstSuspect(turn)) for (const each of this.#waiting) this.#running.add(each);
     this.#suspects.delete(turn);

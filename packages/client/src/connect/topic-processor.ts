@@ -291,8 +291,11 @@ export class TopicProcessor<T> implements WorkerLoop {
       return isDone;
     }
     try {
-      if ((await suspects.enterAlone(this, closing)) && !partition.hasEnded) {
-        retries.begin(offset, retries.usedAttempts(offset) + 1);
+      const attempt = retries.usedAttempts(offset) + 1;
+      const entry = await suspects.enterAlone(this, attempt >= this.#options.attempts, closing);
+      if (entry === 'later') return false;
+      if (entry === 'alone' && !partition.hasEnded) {
+        retries.begin(offset, attempt);
         await this.#write([], [notedOffset(partition, offset)]);
       }
       const isDone = this.#addToRound(partition, record, await this.#attempt(partition, record, closing));

@@ -84,6 +84,25 @@ export const attempts: Subject = {
       check: (scene) => surviveCrashes(scene, 'batches'),
     },
     {
+      promise: 'continues with other records if a handler is stuck again after a crash',
+      async check({ open, createTopic, topic, store, committed }) {
+        const unrelated = await createTopic('unrelated');
+        let calls = 0;
+        const getStuck = async (): Promise<LibraryClient> => {
+          const [member, before] = [open(), calls];
+          member.process(topic, topic, () => (calls++, never()), { attempts: 5, member: 'pod-0' });
+          await member.until(() => calls > before);
+          return member;
+        };
+        await Promise.all([store(topic, ['stuck']), store(unrelated, [0])]);
+        await (await getStuck()).kill();
+        const restarted = await getStuck();
+        restarted.process(unrelated, unrelated, () => 0);
+        await restarted.until(async () => (await committed(unrelated)) === 1);
+        await restarted.kill();
+      },
+    },
+    {
       promise: 'counts attempts across restarts, and together with members in other languages',
       atVersion4: true,
       async check({ open, nextLibrary, topic, store, stored, committed }) {
