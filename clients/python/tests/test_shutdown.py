@@ -195,3 +195,32 @@ def test_the_exit_logs_the_records_that_it_could_not_store():
     for number in range(3): producer.send(number)
     """
     assert "may lose 3 unconfirmed record(s)" in program("127.0.0.1:1", source).stderr
+
+
+EXITING_HANDLER = """
+signal.signal(signal.SIGUSR1, lambda *_: sys.exit(3))
+async def run(item):
+    print(item.attempt)
+    signal.raise_signal(signal.SIGUSR1) if item.data == 'signal' else sys.exit(3)
+async def main():
+    async with tidemark.aio.connect(address) as client:
+        {start}
+        await client.run()
+asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize("source", ["queue", "topic"])
+@pytest.mark.parametrize(("cause", "attempts"), [("handler", ["1", "2"]), ("signal", ["1", "1"])])
+def test_an_exit_uses_an_attempt_only_if_the_handler_causes_it(
+    address, tidemark_client, source, cause, attempts
+):
+    name = f"exit-{source}-{cause}"
+    if source == "queue":
+        tidemark_client.queue(name).add(cause, backoff=0)
+        start = f"client.queue({name!r}).process(run)"
+    else:
+        tidemark_client.topic(name).send(cause)
+        start = f"client.topic({name!r}).process({name!r}, run, backoff=0)"
+    runs = [program(address, EXITING_HANDLER.format(start=start)) for _ in attempts]
+    assert [(each.returncode, each.stdout.strip()) for each in runs] == [(3, each) for each in attempts]

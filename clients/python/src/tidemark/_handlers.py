@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import itertools
 import traceback
 import types
 from collections.abc import Awaitable, Callable, Coroutine, Generator
@@ -62,6 +63,14 @@ class Handler:
     def release(self) -> None:
         if self._sentinel:
             self.call_in_loop(self._sentinel.cancel)
+
+    def end_loop(self, error: SystemExit) -> None:
+        """Raises the error in the application's loop, after the current handler has returned."""
+
+        def leave() -> None:
+            raise error
+
+        self.call_in_loop(leave)
 
     def call_in_loop(self, callback: Callable[[], object]) -> None:
         if self._loop:
@@ -158,6 +167,16 @@ def _run_without_loop(work: Coroutine[Any, Any, None]) -> None:
     finally:
         if _django.uses_databases():
             _django.close_old_connections()
+
+
+def is_from_signal_handler(error: BaseException) -> bool:
+    """Python calls a signal handler from the interrupted frame, and passes that frame as an argument."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    for caller, frame in itertools.pairwise(frames):
+        for value in frame.f_locals.values():
+            if any(each is caller for each in (value if type(value) is tuple else [value])):
+                return True
+    return False
 
 
 def describe(error: BaseException) -> str:

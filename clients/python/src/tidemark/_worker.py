@@ -10,7 +10,7 @@ from typing import Any
 from google.protobuf.message import Message
 
 from ._errors import TidemarkError, closed, log
-from ._handlers import Handler
+from ._handlers import Handler, is_from_signal_handler
 from ._middleware import Incoming
 from ._runtime import Changes, first_of, runtime
 from ._session import CLEANUP_SECONDS, Session
@@ -209,7 +209,11 @@ class WorkerCore(abc.ABC):
         """Runs in the handler's thread or loop. Tells the end of the program from a failed attempt."""
         if isinstance(error, (KeyboardInterrupt, SystemExit)) and self._handler.is_async:
             self.stop(None)
-            raise error  # A signal has arrived in the main thread, and must end its loop.
+            if isinstance(error, KeyboardInterrupt) or is_from_signal_handler(error):
+                raise error  # A signal has arrived in the main thread, and must end its loop.
+            # The handler itself ends the program. Unless that uses an attempt, it does so after each restart.
+            self._handler.end_loop(error)
+            return False
         return not self._may_call_handler() and self._handler.has_lost_loop
 
     async def _run(self) -> None:
