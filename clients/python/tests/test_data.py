@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import enum
 import json
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, make_dataclass
 from datetime import date, datetime, time, timezone
 from decimal import Decimal
-from typing import Any, Literal, TypedDict
+from typing import Annotated, Any, Literal, TypedDict
 from uuid import UUID
 
 import pytest
@@ -65,6 +65,29 @@ def test_a_pydantic_model_does_not_turn_nan_into_null(kind):
     model = pytest.importorskip("pydantic").create_model("Model", ratio=(kind, ...))
     with pytest.raises(tidemark.InvalidRequestError):
         make_record(model(ratio=float("nan")))
+
+
+def test_a_secret_is_not_replaced_with_its_mask():
+    pydantic = pytest.importorskip("pydantic")
+    masked = pydantic.create_model("Masked", tokens=(list[pydantic.SecretStr], ...))
+    with pytest.raises(tidemark.InvalidRequestError, match="field_serializer"):
+        make_record(masked(tokens=["abc"]))
+    reveal = pydantic.PlainSerializer(lambda secret: secret.get_secret_value(), when_used="json")
+    revealed = pydantic.create_model("Revealed", token=(Annotated[pydantic.SecretStr, reveal], ...))
+    assert make_record(revealed(token="abc")).value == b'{"token":"abc"}'
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_union_of_classes_gives_the_class_with_the_same_fields(style):
+    def define(**fields):
+        if style == "pydantic":
+            return pytest.importorskip("pydantic").create_model("Event", **fields)
+        return make_dataclass("Event", [(name, *rest) for name, rest in fields.items()])
+
+    created, shipped = define(id=(int, 0)), define(id=(int, 0), carrier=(str, ""))
+    for kind in (created | shipped, shipped | None | created):
+        assert read(kind, '{"id":1}') == created(id=1)
+        assert read(kind, '{"id":1,"carrier":"x","added later":1}') == shipped(id=1, carrier="x")
 
 
 def test_values_of_other_languages_are_read_exactly():

@@ -7,7 +7,7 @@ import enum
 import json
 import math
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from datetime import date, time
 from decimal import Decimal
 from typing import Any, Final, Literal
@@ -37,13 +37,26 @@ NULL: Final[Literal[Special.NULL]] = Special.NULL
 """The data of a record whose value is the JSON text `null`."""
 
 
-def _require_finite(data: object) -> None:
-    """Pydantic would turn NaN and the infinities into null where a field has no exact type."""
-    if isinstance(data, float) and not math.isfinite(data):
-        raise ValueError(f"{data} has no JSON form; convert it to None or a str")
-    if isinstance(data, (dict, list, tuple, set)):
+def _leaves(data: object) -> Iterator[object]:
+    if isinstance(data, (dict, list, tuple, set, frozenset)):
         for each in data.values() if isinstance(data, dict) else data:
-            _require_finite(each)
+            yield from _leaves(each)
+    else:
+        yield data
+
+
+def _dump_model(model: Any) -> Any:
+    """Pydantic would mask secrets, and turn NaN and infinities into null where a field has no exact type."""
+    dumped = model.model_dump(mode="json")
+    for value in _leaves(model.model_dump(mode="python")):
+        if isinstance(value, float) and not math.isfinite(value):
+            raise ValueError(f"{value} has no JSON form; convert it to None or a str")
+        if hasattr(value, "get_secret_value") and (mask := str(value)) and mask in _leaves(dumped):
+            raise ValueError(
+                f"a {type(value).__name__} would be stored as {mask}; "
+                "exclude its field, or reveal it with a field_serializer"
+            )
+    return dumped
 
 
 def _plain(data: Any) -> Any:
@@ -59,8 +72,7 @@ def _plain(data: Any) -> Any:
     if isinstance(data, enum.Enum):
         return data.value
     if hasattr(data, "model_dump"):
-        _require_finite(data.model_dump(mode="python"))
-        return data.model_dump(mode="json")
+        return _dump_model(data)
     if dataclasses.is_dataclass(data) and not isinstance(data, type):
         return {field.name: getattr(data, field.name) for field in dataclasses.fields(data)}
     raise TypeError(f"a {type(data).__name__} has no JSON form; convert it to a dict, list, str or number")

@@ -71,7 +71,7 @@ def _converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
         return classes.get(origin) or _class_converter(origin, classes)
     parts = [_converter(each, classes) for each in arguments if each is not ...]
     if origin in (typing.Union, types.UnionType):
-        return lambda value: _first_match(parts, value)
+        return _union_converter(arguments, parts)
     if origin is tuple and arguments and ... not in arguments:
         return lambda value: tuple(
             part(each) for part, each in zip(parts, _require(value, list), strict=True)
@@ -115,6 +115,31 @@ def _class_converter(kind: Any, classes: dict[Any, Converter]) -> Converter:
     )
     fields = {name: _converter(hints[name], classes) for name in names}
     return convert
+
+
+def _union_converter(kinds: tuple[Any, ...], parts: list[Converter]) -> Converter:
+    """A class ignores unknown keys, so the first one that accepts an object could drop some of its data."""
+    members = list(zip(map(_field_names, kinds), parts, strict=True))
+    classes = [(names, part) for names, part in members if names is not None]
+    others = [part for names, part in members if names is None]
+
+    def convert(value: Any) -> Any:
+        if len(classes) < 2 or not isinstance(value, dict):
+            return _first_match(parts, value)
+        ranked = sorted(classes, key=lambda each: (len(value.keys() - each[0]), len(each[0] - value.keys())))
+        return _first_match([part for _, part in ranked] + others, value)
+
+    return convert
+
+
+def _field_names(kind: Any) -> set[str] | None:
+    """Returns None for a type that is not a class with fields."""
+    kind = typing.get_origin(kind) or kind
+    if dataclasses.is_dataclass(kind):
+        return {each.name for each in dataclasses.fields(kind)}
+    if hasattr(kind, "model_fields"):
+        return {key for name, each in kind.model_fields.items() for key in (name, each.alias or name)}
+    return set(kind.__annotations__) if typing.is_typeddict(kind) else None
 
 
 def _model_validator(model: Any) -> Callable[[str | bytes], Any]:
