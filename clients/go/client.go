@@ -25,7 +25,8 @@ type ClientOptions struct {
 	// Token is the token of an identity provider.
 	Token string
 	// TokenProvider returns a current token. It is called again each minute, and after a rejection. While it
-	// fails, the client uses the last token that no broker has rejected, or retries as during an outage.
+	// fails, the client uses the last token that no broker has rejected, or retries as during an outage. A call
+	// that has not returned after 30 seconds has failed.
 	TokenProvider func(context.Context) (string, error)
 	// Plaintext sends the login without TLS, for example to a local proxy that encrypts the connection.
 	Plaintext bool

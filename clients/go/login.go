@@ -110,13 +110,7 @@ func (l *login) refresh(ctx context.Context, fetch *tokenFetch) {
 	defer leave()
 	ctx, cancel := context.WithTimeout(ctx, tokenProviderTimeout)
 	defer cancel()
-	fetch.err = guarded(func() error {
-		text, err := l.provider(ctx)
-		if fetch.text = strings.TrimSpace(text); err == nil && (fetch.text == "" || !isPrintable(fetch.text)) {
-			return errors.New("the token is empty, or not printable ASCII")
-		}
-		return err
-	})
+	fetch.text, fetch.err = l.callProvider(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if cached := l.token.Load(); fetch.err != nil && cached != nil {
@@ -128,6 +122,27 @@ func (l *login) refresh(ctx context.Context, fetch *tokenFetch) {
 	}
 	l.fetch = nil
 	close(fetch.done)
+}
+
+// callProvider returns when ctx ends, even if the provider ignores it. Otherwise, one call that hangs would block
+// all later logins, and Close.
+func (l *login) callProvider(ctx context.Context) (string, error) {
+	call := tokenFetch{done: make(chan struct{})}
+	go func() {
+		defer close(call.done)
+		call.err = guarded(func() (err error) {
+			call.text, err = l.provider(ctx)
+			return err
+		})
+	}()
+	if err := awaitClosed(ctx, call.done); err != nil {
+		return "", err
+	}
+	text := strings.TrimSpace(call.text)
+	if call.err == nil && (text == "" || !isPrintable(text)) {
+		return "", errors.New("the token is empty, or not printable ASCII")
+	}
+	return text, call.err
 }
 
 // canRenew reports whether err is a rejected login that the provider may replace with a valid one.

@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -79,6 +80,22 @@ func TestARejectedTokenIsRenewedOnce(t *testing.T) {
 		time.Sleep(tokenRefreshInterval)
 		w.send()
 		w.accept("ProduceRecords").expectLogin("Bearer xxx")
+	})
+}
+
+func TestATokenProviderThatHangsIsCalledAgain(t *testing.T) {
+	simulate(t, func(w *world) {
+		var calls atomic.Int32
+		release := make(chan struct{})
+		defer close(release)
+		w.connect(ClientOptions{Plaintext: true, TokenProvider: func(context.Context) (string, error) {
+			if calls.Add(1) == 1 {
+				<-release
+			}
+			return "x", nil
+		}})
+		w.send()
+		w.accept("ProduceRecords").expectLogin("Bearer x")
 	})
 }
 
