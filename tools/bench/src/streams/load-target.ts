@@ -5,7 +5,7 @@ import { Application } from '../side-by-side/application.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { CLIENTS, PYTHON_CLIENTS, type Client, type Workload } from './clients.ts';
 import { untilIdle } from './idle.ts';
-import { runLoadProgram } from './load-program.ts';
+import { buildWithLibraryOf, runLoadProgram } from './load-program.ts';
 import type { LoadRequest } from './node/application-process.ts';
 import type { StreamOptions } from './options.ts';
 import { pythonLoads } from './python-loads.ts';
@@ -64,16 +64,19 @@ export function loadTarget(
     ...(client === 'go' ? [`-grpc=${servers}`, '-library'] : []),
     ...loadProgramTlsFlags(options),
   ];
-  const call = (
+  let program: Promise<string> | undefined;
+  const call = async (
     topic: string,
     partitions: number,
     flags: readonly string[],
     seconds = 0,
   ): Promise<string> => {
     signal.throwIfAborted();
+    if (client === 'go' && checkout !== undefined) program ??= buildWithLibraryOf(checkout);
     return runLoadProgram(
       [...cluster, `-topic=${topic}`, `-partitions=${partitions}`, ...flags],
       seconds * 1_000 + GRACE_MS + partitions * PARTITION_MS,
+      await program,
     );
   };
   const goLoads: RunLoad = async (topic, { load, partitions }, seconds) => {
@@ -83,7 +86,7 @@ export function loadTarget(
   const runLoad = CLIENTS[client].isGo
     ? goLoads
     : PYTHON_CLIENTS.some((each) => each === client)
-      ? pythonLoads(system, client, options, GRACE_MS)
+      ? pythonLoads(system, { client, checkout }, options, GRACE_MS)
       : nodeLoads(system, client === 'kafkajs' ? client : { checkout }, options);
   return {
     createTopic: async (topic, partitions, stableMs) => {

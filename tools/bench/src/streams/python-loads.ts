@@ -1,5 +1,6 @@
-// Runs the loads in `load/python`, in a virtual environment and with the library of this checkout.
+// Runs the loads in `load/python`, in a virtual environment and with the library of the measured build.
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { familyOf } from '@tidemark/harness';
 import { outputOf } from '../child.ts';
@@ -22,7 +23,7 @@ async function install(): Promise<void> {
 /** The first load installs the packages. Without Python, only these loads fail. */
 export function pythonLoads(
   system: MeasuredSystem,
-  client: Client,
+  { client, checkout }: { readonly client: Client; readonly checkout: string | undefined },
   { acks, keys }: StreamOptions,
   graceMs: number,
 ) {
@@ -42,7 +43,7 @@ export function pythonLoads(
       kafka: system.kafkaServers,
     };
     const command = [
-      `PYTHONPATH=${inRepository('clients/python/src')}`,
+      `PYTHONPATH=${resolve(checkout ?? inRepository(''), 'clients/python/src')}`,
       `${ENVIRONMENT}/bin/python`,
       `${SOURCE}/loads.py`,
       ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
