@@ -97,6 +97,11 @@ export class RecordHistory {
     history.deletedBefore = Math.max(history.deletedBefore, before);
   }
 
+  /** Records below this offset may have been deleted. */
+  deletingBefore(partition: string): number {
+    return this.#of(partition).deletingBefore;
+  }
+
   /** Records below this offset must not reappear. */
   deletedBefore(partition: string): number {
     return this.#of(partition).deletedBefore;

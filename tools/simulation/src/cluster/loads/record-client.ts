@@ -69,7 +69,8 @@ export class RecordProducer {
   readonly #compression: CompressionType;
   #waiting: Batch[] = [];
   #nextSequence = 0;
-  #isKnown = false;
+  /** The offset after the last acknowledged record. */
+  #acknowledgedEnd = 0;
   #gaps = 0;
   #isBusy = false;
   /** Why the first waiting batch was not acknowledged in its last attempt. */
@@ -110,6 +111,15 @@ export class RecordProducer {
     return this.#acks === 'all';
   }
 
+  /**
+   * Whether every leader knows the producer. As in Kafka, a replica that was filled after all of the
+   * producer's records were deleted accepts any sequence, so a batch could overtake an earlier one that was
+   * lost.
+   */
+  get #isKnown(): boolean {
+    return this.#isPromised && this.#acknowledgedEnd > this.#history.deletingBefore(this.name);
+  }
+
   get lastFailure(): string {
     return this.#lastFailure;
   }
@@ -145,7 +155,7 @@ export class RecordProducer {
     // Resend failed batches without new ones, because a leader only remembers as many batches as may be in
     // flight.
     const again = this.#waiting.filter(({ isTried }) => isTried);
-    const sent = again.length > 0 ? again : this.#waiting.slice(0, this.#isKnown ? MAX_IN_FLIGHT : 1);
+    const sent = (again.length > 0 ? again : this.#waiting).slice(0, this.#isKnown ? MAX_IN_FLIGHT : 1);
     const found = leaderOf(this.#world, this.#topic, this.#partition, this.#prng);
     if (found === undefined) {
       this.#lastFailure = 'there was no leader';
@@ -164,7 +174,7 @@ export class RecordProducer {
         isWell = false;
         continue;
       }
-      this.#isKnown = this.#isPromised;
+      this.#acknowledgedEnd = outcome.receipt.baseOffset + batch.values.length;
       this.#gaps = 0;
       this.#world.work.records += batch.values.length;
       this.#world.work.batches++;
