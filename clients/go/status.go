@@ -78,7 +78,7 @@ func (c *Client) Workers() []WorkerStatus {
 	return statuses
 }
 
-// Health returns nil if all consumers and workers are healthy, except for those that the application has stopped.
+// Health returns nil if all consumers and workers are healthy. It ignores the ones that the application has stopped.
 // Otherwise, the error names the others. It calls no broker, so it suits a health check.
 func (c *Client) Health() error {
 	var problems []error
