@@ -114,7 +114,7 @@ function decline(live: LiveGroup, request: ConsumerHeartbeatRequest, context: Co
   } = request;
   if (declined === undefined) return;
   const session = live.session(memberId);
-  const declines = updateDeclines(session.declines, declined, context.time.nowMs);
+  const declines = updateDeclines(session.declines, declined, context.topics, context.time.nowMs);
   if (declines === session.declines) return;
   session.declines = declines;
   maybeBumpGroupEpoch(live, { type: 'partitionsDeclined', memberId }, context);

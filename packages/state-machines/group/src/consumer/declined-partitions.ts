@@ -4,7 +4,7 @@
 import type { MemberId } from '../group-ids.ts';
 import { parsePartitionKey, type PartitionKey, type PartitionSet } from './partition-key.ts';
 import type { ServerAssignorMember } from './server-assignor.ts';
-import type { DirectoryTopic } from './topic-directory.ts';
+import type { DirectoryTopic, TopicDirectory } from './topic-directory.ts';
 
 /** The number of partitions that a member can decline at a time. */
 export const MAX_DECLINED_PARTITIONS = 1_000;
@@ -16,10 +16,20 @@ export const NO_DECLINES: Declines = new Map();
 
 /**
  * Returns the declines after a heartbeat that lists `declined`, which are `before` if nothing has changed.
+ * Partitions that do not exist are left out, because a client could make their keys arbitrarily long.
  */
-export function updateDeclines(before: Declines, declined: PartitionSet, nowMs: number): Declines {
-  if (declined.size === before.size && [...declined].every((key) => before.has(key))) return before;
-  return new Map([...declined].map((key) => [key, before.get(key) ?? nowMs]));
+export function updateDeclines(
+  before: Declines,
+  declined: PartitionSet,
+  topics: Pick<TopicDirectory, 'byId'>,
+  nowMs: number,
+): Declines {
+  const keys = [...declined].filter((key) => {
+    const { topicId, partition } = parsePartitionKey(key);
+    return partition >= 0 && partition < (topics.byId(topicId)?.partitionCount ?? 0);
+  });
+  if (keys.length === before.size && keys.every((key) => before.has(key))) return before;
+  return new Map(keys.map((key) => [key, before.get(key) ?? nowMs]));
 }
 
 /**

@@ -83,6 +83,14 @@ describe('a heartbeat that declines partitions', () => {
     expect(scenario.responseText(scenario.beat('new', 4, fields))).to.equal('4: unchanged');
   });
 
+  it('is not remembered for partitions that do not exist', () => {
+    const scenario = new ConsumerScenario({ orders: { partitions: 1 } }, settings);
+    const joined = scenario.responseText(scenario.beat('a', 0));
+    const fields = { declined: keysOf(['orders-1', 'other-0']), owned: ['orders-0'], maxWaitMs: 0 };
+    const epoch = Number.parseInt(joined);
+    expect(scenario.responseText(scenario.beat('a', epoch, fields))).to.equal(`${epoch}: unchanged`);
+  });
+
   it('is rejected beyond the limit', () => {
     const scenario = new ConsumerScenario({ orders: { partitions: 1 } }, settings);
     const declined = keysOf(Array.from({ length: MAX_DECLINED_PARTITIONS + 1 }, (_, at) => `orders-${at}`));
