@@ -144,12 +144,13 @@ export class ConsumerMembership implements GroupMembership {
 
   /**
    * Asks the group to give a partition to another member, and revokes it. If no other member gets it, it is
-   * assigned again after `delayMs`. Resolves when the coordinator knows, or the membership has ended.
+   * assigned again after `delayMs`, but within a minute. Resolves when the coordinator knows, or the
+   * membership has ended.
    */
   decline(partition: TopicPartition, delayMs: number): Promise<void> {
     if (this.#isClosed || this.#lost !== undefined) return Promise.resolve();
     this.#declined ??= new DeclinedPartitions();
-    const confirmed = this.#declined.add(partition, this.#options.clock.monotonicMs() + delayMs);
+    const confirmed = this.#declined.add(partition, this.#options.clock.monotonicMs(), delayMs);
     this.#beat.abort(new Interrupted());
     return confirmed;
   }

@@ -9,10 +9,17 @@ import { topicPartitionKey } from './assignment.ts';
 
 /** After its delay, another member has this long for a partition before the group may move it back. */
 const AVOID_MS = 60_000;
+/**
+ * If no other member gets the partition, the member takes it back after this time at the latest. The note in
+ * the committed offset enforces the rest of the delay, and unlike a decline, it ends with its record.
+ */
+const MAX_UNREAD_MS = 60_000;
 
 interface Decline extends TopicPartition {
-  /** When the member may read the partition again, if no other member has got it. */
-  readonly readyMs: number;
+  /** When the decline ends if the group leaves the partition with this member. */
+  readonly keptEndMs: number;
+  /** When the decline ends if another member has the partition. */
+  readonly movedEndMs: number;
   /** The coordinator has not confirmed a decline that is `announced` or `withdrawn` yet. */
   state: 'announced' | 'confirmed' | 'withdrawn';
   readonly confirmed: Promise<void>;
@@ -36,13 +43,17 @@ export class DeclinedPartitions {
   }
 
   /** Resolves when the coordinator knows of the decline, or the member has lost all its partitions. */
-  add({ topic, partition }: TopicPartition, readyMs: number): Promise<void> {
+  add({ topic, partition }: TopicPartition, nowMs: number, delayMs: number): Promise<void> {
     const key = topicPartitionKey({ topic, partition });
     const known = this.#declines.get(key);
     if (known !== undefined) return known.confirmed;
     let onConfirmed!: () => void;
     const confirmed = new Promise<void>((resolve) => (onConfirmed = resolve));
-    this.#declines.set(key, { topic, partition, readyMs, state: 'announced', confirmed, onConfirmed });
+    const ends = {
+      keptEndMs: nowMs + Math.min(delayMs, MAX_UNREAD_MS),
+      movedEndMs: nowMs + delayMs + AVOID_MS,
+    };
+    this.#declines.set(key, { topic, partition, ...ends, state: 'announced', confirmed, onConfirmed });
     return confirmed;
   }
 
@@ -64,7 +75,7 @@ export class DeclinedPartitions {
     let nextMs = Infinity;
     for (const [key, decline] of this.#declines) {
       if (decline.state !== 'confirmed') continue;
-      const endMs = decline.readyMs + (kept.has(key) ? 0 : AVOID_MS);
+      const endMs = kept.has(key) ? decline.keptEndMs : decline.movedEndMs;
       if (endMs <= nowMs) decline.state = 'withdrawn';
       else nextMs = Math.min(nextMs, endMs);
     }

@@ -51,6 +51,24 @@ describe('a partition of ConsumeRecords that times out', () => {
     );
 
     it(
+      'waits for a long delay only as long as its record exists',
+      withTopic(1, async (s) => {
+        await s.send(['a']);
+        const consumer = await s.holding(1, POD);
+        await report(s, consumer, 1, { timedOut: { delayMs: 70_000 } });
+        await s.fixture.pause(69_000);
+        expect(consumer.records).to.have.length(1);
+        await s.until(() => consumer.held.length === 1);
+        await report(s, consumer, 2, { timedOut: { delayMs: 86_400_000 } });
+        await s.fixture.pause(5_000);
+        await s.fixture.admin.topics.delete(topic);
+        await s.fixture.admin.topics.create({ name: topic, partitions: 1 });
+        await s.send(['b']);
+        await s.until(() => marks(consumer) === 'b0');
+      }),
+    );
+
+    it(
       'goes back and forth if it times out in both members',
       withTopic(1, async (s) => {
         await s.send(['a']);
