@@ -6,6 +6,7 @@ export {
   borrowClient,
   childrenOf,
   closeDeadJobs,
+  cronPage,
   keepResultsAsBytes,
   declareQueue,
   processRemotely,

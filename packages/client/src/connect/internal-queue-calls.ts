@@ -10,6 +10,7 @@ import type { FormatOptions } from './data-format.ts';
 import type { QueueJob } from './queue-job.ts';
 import type { ProcessOptions } from './queue-arguments.ts';
 import type { Queue } from './queue.ts';
+import type { RecurringJob, RecurringJobPage } from './recurring-jobs.ts';
 import type { RemoteAttempt, RemoteOptions, RemoteProcessing, ResumableJob } from './remote-worker.ts';
 import type { BorrowOptions } from './shared-clients.ts';
 
@@ -43,6 +44,10 @@ export function closeDeadJobs<T>(
  */
 export const childrenOf = <T>(queue: Queue<T>, id: string, decode: ResultDecoder): Promise<ChildJob[]> =>
   queue.childrenOf(id, decode);
+
+/** Like `Queue.crons`, but for one page. */
+export const cronPage = <T>(queue: Queue<T>, page: RecurringJobPage): Promise<RecurringJob[]> =>
+  queue.cronPage(page);
 
 /** Like `Tidemark.addFlow`, with a serializer for the queues that are given by name. */
 export const addFlowWith = (

@@ -53,6 +53,7 @@ import {
   putRecurringJob,
   removeRecurringJob,
   type RecurringJob,
+  type RecurringJobPage,
 } from './recurring-jobs.ts';
 import type { RemoteOptions, RemoteProcessing } from './remote-worker.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
@@ -234,7 +235,12 @@ export class Queue<T = unknown, R = unknown> {
    * schedules.
    */
   crons(): Promise<RecurringJob[]> {
-    return this.#ifExists((admin) => listRecurringJobs(admin, this.name), []);
+    return this.cronPage({ after: '', limit: Infinity });
+  }
+
+  /** Lists some of the schedules for the gateway. @internal */
+  cronPage(page: RecurringJobPage): Promise<RecurringJob[]> {
+    return this.#ifExists((admin) => listRecurringJobs(admin, this.name, page), []);
   }
 
   /**

@@ -16,6 +16,15 @@ export interface RecurringJob {
   readonly nextAt: Date;
 }
 
+/** The first `limit` schedules whose names sort after `after`. */
+export interface RecurringJobPage {
+  readonly after: string;
+  readonly limit: number;
+}
+
+/** Brokers run this code for QueueService, so the memory of a call must not grow with the queue. */
+const PARTITIONS_AT_ONCE = 32;
+
 /**
  * Converts a six-field cron expression from BullMQ's style to Quartz's, which needs `?` in one of the two day
  * fields. Only `*` and named weekdays are converted, because the two styles number weekdays differently.
@@ -54,17 +63,26 @@ export async function removeRecurringJob(admin: Admin, queue: string, name: stri
   return removeFrom(admin, await partitionsOf(admin, queue), name);
 }
 
-/** Lists the schedules of a queue by name. */
-export async function listRecurringJobs(admin: Admin, queue: string): Promise<RecurringJob[]> {
-  const records = await admin.schedules.listRecurring(await partitionsOf(admin, queue));
-  return records
-    .map(({ name, cron, timeZone, nextAtMs }) => ({
-      name,
-      expression: cron,
-      timeZone,
-      nextAt: new Date(nextAtMs),
-    }))
-    .sort((one, other) => (one.name < other.name ? -1 : Number(one.name > other.name)));
+/** Lists the schedules of a queue by name. It keeps only the page in memory, and one group of partitions. */
+export async function listRecurringJobs(
+  admin: Admin,
+  queue: string,
+  { after, limit }: RecurringJobPage,
+): Promise<RecurringJob[]> {
+  let page: RecurringJob[] = [];
+  for (const group of inGroups(await partitionsOf(admin, queue))) {
+    for (const { name, cron, timeZone, nextAtMs } of await admin.schedules.listRecurring(group))
+      if (name > after) page.push({ name, expression: cron, timeZone, nextAt: new Date(nextAtMs) });
+    page = page
+      .sort((one, other) => (one.name < other.name ? -1 : Number(one.name > other.name)))
+      .slice(0, limit);
+  }
+  return page;
+}
+
+function* inGroups(partitions: readonly TopicPartition[]): Generator<TopicPartition[]> {
+  for (let at = 0; at < partitions.length; at += PARTITIONS_AT_ONCE)
+    yield partitions.slice(at, at + PARTITIONS_AT_ONCE);
 }
 
 async function partitionsOf({ queues }: Admin, topic: string): Promise<TopicPartition[]> {
@@ -77,6 +95,10 @@ async function removeFrom(
   partitions: readonly TopicPartition[],
   name: string,
 ): Promise<boolean> {
-  const outcomes = await Promise.all(partitions.map((each) => schedules.cancelRecurring(each, name)));
-  return outcomes.includes('CANCELLED');
+  let isFound = false;
+  for (const group of inGroups(partitions)) {
+    const outcomes = await Promise.all(group.map((each) => schedules.cancelRecurring(each, name)));
+    isFound ||= outcomes.includes('CANCELLED');
+  }
+  return isFound;
 }

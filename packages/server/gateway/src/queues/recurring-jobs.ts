@@ -2,6 +2,7 @@
 
 import { allowAuthenticated, defineRequest, perEntry, type ApiCall } from '@tidemark/api';
 import type { CronOptions } from '@tidemark/client';
+import { cronPage } from '@tidemark/client/internal';
 import type {
   DeleteRecurringJobRequestOutput,
   DeleteRecurringJobResponse,
@@ -49,15 +50,14 @@ export const listRecurringJobs = defineQueueCall(
   'ListRecurringJobs',
   PAGE_BYTES,
   async (queue, { after }: ListRecurringJobsRequestOutput): Promise<ListRecurringJobsResponse> => ({
-    schedules: (await queue.crons())
-      .filter(({ name }) => name > after)
-      .slice(0, MAX_LISTED)
-      .map(({ name, expression, timeZone, nextAt }) => ({
+    schedules: (await cronPage(queue, { after, limit: MAX_LISTED })).map(
+      ({ name, expression, timeZone, nextAt }) => ({
         name,
         cron: expression,
         timeZone,
         nextAtMs: nextAt.getTime(),
-      })),
+      }),
+    ),
   }),
 );
 

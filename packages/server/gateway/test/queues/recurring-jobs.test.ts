@@ -36,6 +36,32 @@ describe('a recurring job of QueueService', () => {
       expect(await list(fixture)).to.deep.equal([first]);
     }));
 
+  it('is listed in pages and deleted in a queue with many partitions @extended', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        await fixture.admin.queues.create(queue, { partitions: 34 });
+        const names = Array.from({ length: 1_002 }, (_, at) => `${10_000 + at}`);
+        for (const [at, name] of names.entries())
+          await fixture.admin.schedules.putRecurring({
+            topic: queue,
+            partition: at % 34,
+            name,
+            cron: '@yearly',
+          });
+        const listed = async (after: string) => (await list(fixture, after)).map(({ name }) => name);
+        expect(await listed('')).to.deep.equal(names.slice(0, 1_000));
+        expect(await listed(names[999]!)).to.deep.equal(names.slice(1_000));
+        expect([await remove(fixture, names[0]!), await remove(fixture, names[33]!)]).to.deep.equal([
+          true,
+          true,
+        ]);
+        expect(await listed(''))
+          .to.have.length(1_000)
+          .and.include(names.at(-1));
+      },
+      { segmentBytes: 1_000_000, maxEvents: 2_000_000 },
+    ));
+
   it('runs once at each time while all brokers put it again and again', () =>
     ClientFixture.run(
       async (fixture) => {
