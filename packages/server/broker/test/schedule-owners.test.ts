@@ -118,6 +118,17 @@ describe('scheduled records on a broker with users', () => {
     expect(await counts(await secured.as('eve'))).to.deep.equal([0, 0]);
   });
 
+  it('are listed only for their owner among users who may not read', async () => {
+    const tom = await secured.as('tom');
+    await secured.allow(acl('tom', 'write'), { ...acl('tom', 'read'), permission: 'deny' });
+    await Promise.all([put(ann, 'report'), put(tom, 'own')]);
+    const names = async (name: string): Promise<string[]> => {
+      const { results } = await tom.call(scheduleService.ListRecurringRecords, { partitions: [jobs], name });
+      return results[0]!.records.map((each) => each.name);
+    };
+    expect(await Promise.all(['', 'own', 'report'].map(names))).to.deep.equal([['own'], ['own'], []]);
+  });
+
   it('do not recur if Produce would reject them', async () => {
     expect(await put(ann, 'large', 10_000)).to.equal('MESSAGE_TOO_LARGE');
   });
