@@ -16,6 +16,8 @@ export type SourceRecord = ConsumerRecord<string, Uint8Array>;
 export interface ProcessedPartition extends TopicPartition {
   /** See `Consumer.ownershipEpoch`. */
   readonly ownershipEpoch: object | undefined;
+  /** Commits name it, so that the group rejects them if the topic was created again meanwhile. */
+  readonly topicId: string;
   readonly retries: RetryState;
   isGuarded: boolean;
   hasEnded: boolean;
@@ -27,11 +29,18 @@ export interface ProcessedPartition extends TopicPartition {
 
 /** Returns the commit of `offset` with the partition's note. */
 export function notedOffset(
-  { topic, partition, retries }: Pick<ProcessedPartition, 'partition' | 'retries' | 'topic'>,
+  { topic, topicId, partition, retries }: ProcessedPartition,
   offset: number,
   leaderEpoch?: number,
 ): OffsetToCommit {
-  return { topic, partition, offset, leaderEpoch, metadata: retries.metadataAt(offset) };
+  return {
+    topic,
+    partition,
+    offset,
+    leaderEpoch,
+    metadata: retries.metadataAt(offset),
+    sourceTopicId: topicId,
+  };
 }
 
 export class ProcessedPartitions {
@@ -72,6 +81,11 @@ export class ProcessedPartitions {
     return due;
   }
 
+  /** Lets a later poll return the records from `offset` on again, unless their partition has ended. */
+  rewind(partition: ProcessedPartition, offset: number): void {
+    if (this.#find(partition) === partition) this.#consumer.seek(partition, offset);
+  }
+
   pause(partition: ProcessedPartition, delayMs: number): void {
     this.#consumer.pause([partition]);
     this.#pausedUntilMs.set(partition, this.#clock.monotonicMs() + delayMs);
@@ -110,16 +124,18 @@ export class ProcessedPartitions {
     const offsets = (await this.#consumer.committed(ended)).flatMap((committed) => {
       const retries = new RetryState(this.#owner, committed);
       if (committed === undefined || !retries.release()) return [];
-      return [notedOffset({ ...committed, retries }, committed.offset, committed.leaderEpoch)];
+      return [{ ...committed, metadata: retries.metadataAt(committed.offset) }];
     });
     await this.#consumer.commit(offsets, { timeoutMs });
   }
 
-  /** The consumer replaces the partitions of a recreated topic without a rebalance, and keeps them paused. */
+  /** The consumer can move to a recreated topic without a rebalance, and keeps its partitions paused. */
   #find(at: TopicPartition): ProcessedPartition | undefined {
     const partition = this.#partitions.get(topicPartitionKey(at));
     const epoch = this.#consumer.ownershipEpoch(at);
-    if (partition === undefined || partition.ownershipEpoch === epoch) return partition;
+    if (partition === undefined) return undefined;
+    if (partition.ownershipEpoch === epoch && partition.topicId === this.#consumer.topicId(at))
+      return partition;
     if (epoch !== undefined && this.#pausedUntilMs.has(partition)) this.#resume(partition);
     this.end([at]);
     return undefined;
@@ -129,7 +145,14 @@ export class ProcessedPartitions {
     const { topic, partition, offset } = first;
     const ownershipEpoch = this.#consumer.ownershipEpoch(first);
     const state = { isGuarded: false, hasEnded: false, failure: undefined, singleTo: -1 };
-    const added = { topic, partition, ownershipEpoch, retries, ...state };
+    const added = {
+      topic,
+      topicId: this.#consumer.topicId(first),
+      partition,
+      ownershipEpoch,
+      retries,
+      ...state,
+    };
     this.#partitions.set(topicPartitionKey(first), added);
     const delayMs = retries.remainingDelayMs(offset, this.#clock.wallMs());
     if (delayMs <= 0) return;

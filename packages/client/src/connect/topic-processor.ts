@@ -258,7 +258,7 @@ export class TopicProcessor<T> implements WorkerLoop {
           ? this.#handleSingle(partition, record, closing)
           : this.#handle(partition, record, closing)));
       if (isDone) continue;
-      if (!partition.hasEnded) this.#consumer.seek(record, offset);
+      this.#partitions.rewind(partition, offset);
       return;
     }
   }

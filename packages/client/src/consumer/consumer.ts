@@ -239,6 +239,11 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     return this.#group?.ownershipEpoch(at);
   }
 
+  /** See `Committer.topicId`. @internal */
+  topicId(at: TopicPartition): string {
+    return this.#requireGroup().topicId(at);
+  }
+
   /** See `ConsumerMembership.decline`. It requires `group.protocol=consumer`. @internal */
   decline(at: TopicPartition, delayMs: number): void {
     this.#requireGroup().decline(at, delayMs);

@@ -20,6 +20,8 @@ export interface OffsetToCommit extends TopicPartition {
   readonly leaderEpoch?: number | undefined;
   /** Free text for people and tools, up to the brokers' `offset.metadata.max.bytes`. */
   readonly metadata?: string | undefined;
+  /** The topic whose records were processed. Default: the topic that the consumer reads now. @internal */
+  readonly sourceTopicId?: string | undefined;
 }
 
 export function toWireOffset({ topic, partition, offset, leaderEpoch = -1, metadata = '' }: OffsetToCommit) {
@@ -167,7 +169,7 @@ export class OffsetCommits {
     const due = offsets.map((offset) => ({
       offset,
       ownershipEpoch: committer.ownershipEpoch(offset),
-      topicId: committer.topicId(offset),
+      topicId: offset.sourceTopicId ?? committer.topicId(offset),
     }));
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? settings.apiTimeoutMs);
     const { signal } = options;

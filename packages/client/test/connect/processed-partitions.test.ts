@@ -5,11 +5,13 @@ import { ProcessedPartitions, type SourceRecord } from '../../src/connect/proces
 import type { Consumer } from '../../src/consumer/consumer.ts';
 
 describe('the partitions of a topic worker', () => {
-  it('lose their attempts and backoff when their topic is created again', async () => {
+  it('lose their attempts, backoff and position when their topic is created again', async () => {
     let [epoch, isPaused] = [{}, false];
     const consumer = {
       ownershipEpoch: () => epoch,
+      topicId: () => 'id',
       committed: () => Promise.resolve([undefined]),
+      seek: () => expect.fail('an offset of the deleted topic would skip records of the new one'),
       pause: () => (isPaused = true),
       resume: () => (isPaused = false),
     };
@@ -21,6 +23,7 @@ describe('the partitions of a topic worker', () => {
     partitions.pause(old!, 60_000);
     expect([partitions.resumeDue(), isPaused]).to.deep.equal([60_000, true]);
     epoch = {};
+    partitions.rewind(old!, 5);
     expect([partitions.resumeDue(), isPaused]).to.deep.equal([Infinity, false]);
     const [recreated] = (await partitions.adopt([record])).keys();
     expect(recreated!.retries.usedAttempts(0)).to.equal(0);

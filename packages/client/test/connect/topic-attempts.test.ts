@@ -1,5 +1,6 @@
 // What uses an attempt in `Topic.process`, and what becomes of a partition whose handler is stuck.
 import { expect } from 'chai';
+import { deferred } from '@tidemark/async';
 import { connect, Postpone, Producer, RetryAfter, type Tidemark, type TopicEvent } from '@tidemark/client';
 import { decodeUtf8 } from '@tidemark/core';
 import { ClientFixture, ResumingConsumer, type ClientProcess } from '@tidemark/simulation/fixtures';
@@ -221,6 +222,38 @@ describe('a stuck handler of Topic.process @extended', () => {
       expect(s.seen).to.deep.equal(['worker a 1', 'worker a 1']);
     }),
   );
+});
+
+describe('a topic that is created again while a handler of Topic.process runs @extended', () => {
+  const FRESH = ['u', 'v', 'w', 'x', 'y', 'z'];
+
+  for (const event of ['the handler succeeds', 'the handler fails', 'the worker stops'])
+    it(
+      `is read from its start if ${event}`,
+      scenario(1, async (s) => {
+        const { admin, network } = s.fixture;
+        for (const data of ['a', 'b', 'slow', 'c']) await s.send(data);
+        const recreated = deferred();
+        const { client } = s.start('worker', async ({ data }) => {
+          if (data !== 'slow') return;
+          await recreated.promise;
+          if (event === 'the handler fails') throw new RetryAfter('1h');
+        });
+        await s.untilSeen(3);
+        // The worker misses the deletion, so the group does not revoke its partition.
+        s.fixture.isolate('worker');
+        await admin.topics.delete('orders');
+        await admin.topics.create({ name: 'orders', partitions: 1 });
+        for (const data of FRESH) await s.send(data);
+        network.reset('worker');
+        network.heal();
+        await s.fixture.pause(10_000);
+        if (event === 'the worker stops') void client.close().then(() => s.start('next'));
+        recreated.resolve();
+        await s.fixture.until(() => s.seen.at(-1)!.endsWith('z 1'));
+        expect(s.seen.slice(3).map((call) => call.split(' ')[1])).to.deep.equal(FRESH);
+      }),
+    );
 });
 
 describe('a worker for several topics', () => {
