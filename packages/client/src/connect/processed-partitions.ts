@@ -83,7 +83,7 @@ export class ProcessedPartitions {
 
   /** Lets a later poll return the records from `offset` on again, unless their partition has ended. */
   rewind(partition: ProcessedPartition, offset: number): void {
-    if (this.#find(partition) === partition) this.#consumer.seek(partition, offset);
+    if (this.#find(partition) === partition) this.#consumer.seekInTopic(partition, offset);
   }
 
   pause(partition: ProcessedPartition, delayMs: number): void {
@@ -134,8 +134,9 @@ export class ProcessedPartitions {
     const partition = this.#partitions.get(topicPartitionKey(at));
     const epoch = this.#consumer.ownershipEpoch(at);
     if (partition === undefined) return undefined;
-    if (partition.ownershipEpoch === epoch && partition.topicId === this.#consumer.topicId(at))
-      return partition;
+    // After `seekToCommitted`, the consumer does not know the topic's ID for a while.
+    const topicId = this.#consumer.topicId(at) || partition.topicId;
+    if (partition.ownershipEpoch === epoch && partition.topicId === topicId) return partition;
     if (epoch !== undefined && this.#pausedUntilMs.has(partition)) this.#resume(partition);
     this.end([at]);
     return undefined;
@@ -157,7 +158,7 @@ export class ProcessedPartitions {
     const delayMs = retries.remainingDelayMs(offset, this.#clock.wallMs());
     if (delayMs <= 0) return;
     this.pause(added, delayMs);
-    this.#consumer.seek(first, offset);
+    this.rewind(added, offset);
   }
 
   #resume(partition: ProcessedPartition): void {

@@ -359,6 +359,12 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#fetcher.moveTo(partition, position);
   }
 
+  /** Like `seek`, but the offset does not apply to a later topic with the same name. @internal */
+  seekInTopic(at: TopicPartition & { readonly topicId: string }, offset: number): void {
+    this.seek(at, offset);
+    this.#assigned(at).topicId = at.topicId;
+  }
+
   /**
    * Stops delivery from these partitions until `resume`. Prefetched records are kept unless they take too
    * much of the broker's prefetch window. Throws INVALID_REQUEST if a partition is not assigned.

@@ -11,7 +11,7 @@ describe('the partitions of a topic worker', () => {
       ownershipEpoch: () => epoch,
       topicId: () => 'id',
       committed: () => Promise.resolve([undefined]),
-      seek: () => expect.fail('an offset of the deleted topic would skip records of the new one'),
+      seekInTopic: () => expect.fail('an offset of the deleted topic would skip records of the new one'),
       pause: () => (isPaused = true),
       resume: () => (isPaused = false),
     };

@@ -6,7 +6,13 @@ import { decodeUtf8 } from '@tidemark/core';
 import { ClientFixture, ResumingConsumer, type ClientProcess } from '@tidemark/simulation/fixtures';
 
 const connected = ({ options: { brokers, clock, random, transport } }: ClientProcess): Tidemark =>
-  connect(brokers, { clock, random, transport, onError: () => undefined });
+  connect(brokers, {
+    clock,
+    random,
+    transport,
+    onError: () => undefined,
+    config: { 'metadata.max.age.ms': 5_000 },
+  });
 
 const never = (): Promise<never> => new Promise(() => undefined);
 
@@ -224,10 +230,15 @@ describe('a stuck handler of Topic.process @extended', () => {
   );
 });
 
-describe('a topic that is created again while a handler of Topic.process runs @extended', () => {
+describe('a topic that is created again while Topic.process is busy with a record @extended', () => {
   const FRESH = ['u', 'v', 'w', 'x', 'y', 'z'];
 
-  for (const event of ['the handler succeeds', 'the handler fails', 'the worker stops'])
+  for (const event of [
+    'the handler succeeds',
+    'the handler fails',
+    'the record waits after a failure',
+    'the worker stops',
+  ])
     it(
       `is read from its start if ${event}`,
       scenario(1, async (s) => {
@@ -236,10 +247,11 @@ describe('a topic that is created again while a handler of Topic.process runs @e
         const recreated = deferred();
         const { client } = s.start('worker', async ({ data }) => {
           if (data !== 'slow') return;
-          await recreated.promise;
-          if (event === 'the handler fails') throw new RetryAfter('1h');
+          if (event !== 'the record waits after a failure') await recreated.promise;
+          if (event.includes('fail')) throw new RetryAfter('1h');
         });
         await s.untilSeen(3);
+        await s.fixture.pause(500);
         // The worker misses the deletion, so the group does not revoke its partition.
         s.fixture.isolate('worker');
         await admin.topics.delete('orders');
