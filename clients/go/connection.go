@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
@@ -72,11 +73,16 @@ func (c *connection) probe() {
 	}
 	go func() {
 		defer c.probing.Store(false)
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		// An error is a sign of life, too.
-		_ = c.Invoke(ctx, "/grpc.health.v1.Health/Check", &emptypb.Empty{}, &emptypb.Empty{})
+		c.ignoresHealthCheck(context.Background())
 	}()
+}
+
+// ignoresHealthCheck waits a second for an answer. An error is a sign of life, too.
+func (c *connection) ignoresHealthCheck(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	err := c.Invoke(ctx, "/grpc.health.v1.Health/Check", &emptypb.Empty{}, &emptypb.Empty{})
+	return status.Code(err) == codes.DeadlineExceeded
 }
 
 // rejection returns the error of a TLS handshake that shows a mistake in the client's options, or nil.

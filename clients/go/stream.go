@@ -38,6 +38,8 @@ type stream[Request, Response any] struct {
 	responses chan *Response
 	err       error
 
+	hasResponded bool // Only the goroutine of run uses it.
+
 	heartbeat *Request
 	cancel    context.CancelCauseFunc
 	queued    wakeup
@@ -107,9 +109,14 @@ func (s *stream[Request, Response]) run(ctx context.Context, client *Client, met
 		return err
 	}
 	defer func() {
-		if conn.close(); errors.Is(err, errSilence) {
+		switch {
+		case errors.Is(err, errSilence):
 			client.brokers.noteSilence(conn)
+		case !s.hasResponded && conn.host.Load() != nil && !isOutage(err):
+			client.checkHostAndClose(conn)
+			return
 		}
+		conn.close()
 	}()
 	stop := watch(callPatience+extraPatience, s.cancel, func() bool { return false })
 	call, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
@@ -130,6 +137,19 @@ func (s *stream[Request, Response]) run(ctx context.Context, client *Client, met
 	return context.Cause(ctx)
 }
 
+// checkHostAndClose takes over the connection of a stream that has ended before its first response. Otherwise,
+// owners with less patience than the library would keep returning to a dead host.
+func (c *Client) checkHostAndClose(conn *connection) {
+	ctx, leave := c.calls.enter(context.Background())
+	go func() {
+		defer leave()
+		defer conn.close()
+		if conn.ignoresHealthCheck(ctx) {
+			c.brokers.noteSilence(conn)
+		}
+	}()
+}
+
 func (s *stream[Request, Response]) read(ctx context.Context, conn *connection, call grpc.ClientStream) error {
 	var hasReceived, waitsForOwner atomic.Bool
 	seen := conn.receivedBytes.Load()
@@ -143,6 +163,7 @@ func (s *stream[Request, Response]) read(ctx context.Context, conn *connection, 
 		if err := call.RecvMsg(response); err != nil {
 			return conn.explain(ctx, err, call.Trailer())
 		}
+		s.hasResponded = true
 		hasReceived.Store(true)
 		waitsForOwner.Store(true)
 		select {
