@@ -29,7 +29,12 @@ func encode[T any](codec Codec, data T) ([]byte, error) {
 	}
 	value, err := marshal(data)
 	if err != nil {
-		return nil, newError(codes.InvalidArgument, "INVALID_RECORD", "the data cannot be serialized: %w", err)
+		err = newError(codes.InvalidArgument, "INVALID_RECORD", "the data cannot be serialized: %w", err)
+		// A handler that returns this error uses no attempt, even if it has sent outside its transaction.
+		if delay, isTemporary := requestedDelay(err); isTemporary {
+			err = postponeError{delay, err}
+		}
+		return nil, err
 	}
 	return value, nil
 }
