@@ -41,7 +41,10 @@ export interface NewItem {
 }
 
 /** A record or job in a transaction. */
-export type Output = NewItem & ({ readonly topic: string } | { readonly queue: string });
+export type Output = NewItem & {
+  /** The serializer says "later" in this way. */
+  readonly later?: 'RetryAfter' | 'Postpone' | undefined;
+} & ({ readonly topic: string } | { readonly queue: string });
 
 export interface NewJob extends NewItem {
   /** The ID. The broker derives one if it is missing or empty. */

@@ -39,6 +39,16 @@ interface SendOptions extends Omit<NewItem, 'data'> {
   readonly cancelAfterMs?: number;
 }
 
+interface Limit {
+  /** The call's own time limit, or else the time after which its caller cancels it. */
+  readonly limitMs?: number;
+}
+
+/** Blocking Python cannot limit a read. */
+interface ReadOptions extends Limit {
+  readonly raw?: boolean;
+}
+
 /** The calls that take a queue and at most a job's ID, a state or a schedule's name, with their results. */
 interface QueueCalls {
   find: (JobInfo & { readonly result: unknown }) | null;
@@ -90,17 +100,22 @@ export class LibraryClient {
     return this.#run('produce', topic, { records });
   }
 
+  /** Sends one record with a new producer, and closes that producer within the time limit. */
+  flush(topic: string, data: unknown, limit: Required<Limit>): Promise<unknown> {
+    return this.#run('flush', topic, { data, ...limit });
+  }
+
   transaction(outputs: readonly Output[]): Promise<unknown> {
     return this.#run('transaction', '', { outputs });
   }
 
-  async readItems(topic: string, options: { raw?: boolean } = {}): Promise<Item[]> {
+  async readItems(topic: string, options: ReadOptions = {}): Promise<Item[]> {
     const items: Item[] = [];
     await this.#run('read', topic, options, (item) => items.push(item));
     return items;
   }
 
-  async read(topic: string, options: { raw?: boolean } = {}): Promise<unknown[]> {
+  async read(topic: string, options: ReadOptions = {}): Promise<unknown[]> {
     return (await this.readItems(topic, options)).map(({ data }) => data);
   }
 
@@ -167,8 +182,8 @@ export class LibraryClient {
     return this.#run(name, queue, { argument });
   }
 
-  wait(queue: string, job: string): Promise<unknown> {
-    return this.#run('wait', queue, { job });
+  wait(queue: string, job: string, limit: Limit = {}): Promise<unknown> {
+    return this.#run('wait', queue, { job, ...limit });
   }
 
   work(queue: string, handler: Handler, options: WorkerOptions = {}): void {

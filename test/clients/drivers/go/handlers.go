@@ -38,10 +38,16 @@ func describeRecord[T any](record *tidemark.Record[T]) object {
 
 func write(tx *tidemark.Transaction, outputs []command) (err error) {
 	for _, output := range outputs {
+		jobs, records := queue(output.Queue), topic(output.Topic)
+		if output.Later != "" {
+			codec := tidemark.Codec{Marshal: func(any) ([]byte, error) { return nil, later[output.Later] }}
+			jobs = tidemark.NewQueue[any](client, output.Queue, &tidemark.QueueOptions{Codec: codec})
+			records = tidemark.NewTopic[any](client, output.Topic, &tidemark.TopicOptions{Codec: codec})
+		}
 		if output.Queue != "" {
-			err = queue(output.Queue).AddIn(tx, output.Data.value, output.addOptions())
+			err = jobs.AddIn(tx, output.Data.value, output.addOptions())
 		} else {
-			err = topic(output.Topic).SendIn(tx, output.Data.value, output.sendOptions())
+			err = records.SendIn(tx, output.Data.value, output.sendOptions())
 		}
 		if err != nil {
 			break

@@ -55,6 +55,8 @@ func (c command) runOnQueue(jobs *tidemark.Queue[any]) (any, error) {
 	case "addConcurrently":
 		return addConcurrently(jobs, c.Records), nil
 	case "wait":
+		ctx, cancel := c.limited()
+		defer cancel()
 		var result any
 		err := jobs.Wait(ctx, c.Job, &result)
 		return convert(result, tagged), err

@@ -20,17 +20,17 @@ type object = map[string]any
 
 // A command is also the type of its parts and of replies. Each operation has only some of the fields.
 type command struct {
-	ID, Call                                           int64
-	Operation, Name, Group, Job, Key, Acks, Member     string
-	Topic, Queue, Target, DeadLetterTopic              string
-	Argument, Expression, TimeZone, Kind, Failure      string
-	Data                                               data
-	Headers                                            map[string]data
-	Records, Outputs, Children                         []command
-	Raw, Follow, InBatches, LoadsChildren, Optional    bool
-	Concurrency, Attempts, LaterTimes                  int
-	BackoffMs, MaxProcessingMs, CancelAfterMs, DelayMs milliseconds
-	DebounceMs                                         milliseconds
+	ID, Call                                             int64
+	Operation, Name, Group, Job, Key, Acks, Member       string
+	Topic, Queue, Target, DeadLetterTopic                string
+	Argument, Expression, TimeZone, Kind, Failure, Later string
+	Data                                                 data
+	Headers                                              map[string]data
+	Records, Outputs, Children                           []command
+	Raw, Follow, InBatches, LoadsChildren, Optional      bool
+	Concurrency, Attempts, LaterTimes                    int
+	BackoffMs, MaxProcessingMs, CancelAfterMs, DelayMs   milliseconds
+	DebounceMs, LimitMs                                  milliseconds
 }
 
 type milliseconds int

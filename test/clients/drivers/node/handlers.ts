@@ -28,14 +28,22 @@ export function send(
   return topic.send(data === TOMBSTONE ? library.TOMBSTONE : data, { key, headers, transaction });
 }
 
+const sayingLater =
+  (kind: NonNullable<Output['later']>) =>
+  (_: unknown): never => {
+    throw new (kind === 'Postpone' ? library.Postpone : library.RetryAfter)(100);
+  };
+
 export async function write(
   transaction: library.TransactionBuffer,
   outputs: readonly Output[],
 ): Promise<void> {
   for (const output of outputs) {
     const { data, key, headers } = output;
-    if ('queue' in output) await tidemark.queue(output.queue).add(data, { key, headers, transaction });
-    else await send(tidemark.topic(output.topic), output, transaction);
+    const format = output.later === undefined ? {} : { serializer: sayingLater(output.later) };
+    if ('queue' in output)
+      await tidemark.queue(output.queue, format).add(data, { key, headers, transaction });
+    else await send(tidemark.topic(output.topic, format), output, transaction);
   }
 }
 

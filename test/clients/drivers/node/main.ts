@@ -23,6 +23,7 @@ interface Command extends Texts, Flow, GroupOptions, WorkerOptions {
   readonly id: number;
   readonly raw?: boolean;
   readonly follow?: boolean;
+  readonly limitMs?: number;
   readonly records: readonly NewJob[];
   readonly outputs: readonly Output[];
 }
@@ -127,7 +128,7 @@ async function runOnQueue(queue: library.Queue, command: Command): Promise<unkno
     case 'addConcurrently':
       return Promise.all(records.map((job) => add(job).catch(describeError)));
     case 'wait':
-      return queue.wait(command.job!);
+      return queue.wait(command.job!, { timeout: command.limitMs });
     case 'find': {
       const job = await queue.find(argument);
       return job && { ...describeJob(job), result: job.result ?? null };
@@ -168,10 +169,12 @@ async function run(command: Command): Promise<unknown> {
     }
     case 'transaction':
       return tidemark.transaction((transaction) => write(transaction, command.outputs));
-    case 'read':
-      for await (const record of topicOf(command).read({ follow: command.follow }))
+    case 'read': {
+      const signal = command.limitMs === undefined ? undefined : AbortSignal.timeout(command.limitMs);
+      for await (const record of topicOf(command).read({ follow: command.follow, signal }))
         emit({ id: command.id, item: describeItem(record) });
-      return null;
+      return signal?.throwIfAborted();
+    }
     case 'process':
     case 'processBoth':
     case 'transform':

@@ -43,6 +43,12 @@ async def produce(name, records):
     return errors
 
 
+async def flush(command):
+    once = topic(command["name"]).producer()
+    await invoke(once.send, record_data(command))
+    await invoke(once.close, seconds(command, "limitMs"))
+
+
 async def transact(outputs):
     def blocking():
         with client.transaction() as transaction:
@@ -139,7 +145,7 @@ async def run_on_queue(jobs, command):
             outcomes = await asyncio.gather(*map(add, command["records"]), return_exceptions=True)
             return [each if isinstance(each, str) else describe(each) for each in outcomes]
         case "wait":
-            return await invoke(jobs.wait, command["job"])
+            return await invoke(jobs.wait, command["job"], timeout=seconds(command, "limitMs"))
         case "find":
             job = await invoke(jobs.find, argument)
             return job and describe_job(job) | {"result": job.result}
@@ -182,10 +188,12 @@ async def run(command):
             return await send(command)
         case "produce":
             return await produce(command["name"], command["records"])
+        case "flush":
+            await flush(command)
         case "transaction":
             await transact(command["outputs"])
         case "read":
-            await read(command)
+            await asyncio.wait_for(read(command), None if IS_BLOCKING else seconds(command, "limitMs"))
         case "process" | "processBoth" | "transform" | "capitalize" | "work":
             workers.append(worker := start_worker(command))
             await invoke(worker.wait)

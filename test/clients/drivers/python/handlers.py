@@ -2,6 +2,7 @@
 
 import asyncio
 import contextvars
+import functools
 import itertools
 from concurrent import futures
 
@@ -21,12 +22,17 @@ def item_options(fields):
     return {"key": fields.get("key"), "headers": fields.get("headers")}
 
 
+def say_later(kind, _data):
+    raise getattr(tidemark, kind)(0.1)
+
+
 def write(transaction, outputs):
     for output in outputs:
+        options = {"serializer": functools.partial(say_later, output["later"])} if "later" in output else {}
         if "queue" in output:
-            transaction.add(queue(output["queue"]), output["data"], **item_options(output))
+            transaction.add(queue(output["queue"], **options), output["data"], **item_options(output))
         else:
-            transaction.send(topic(output["topic"]), record_data(output), **item_options(output))
+            transaction.send(topic(output["topic"], **options), record_data(output), **item_options(output))
 
 
 def describe_item(item):

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { deferred } from '@tidemark/async';
 import { Postpone, RetryAfter } from '@tidemark/client';
-import type { Item } from '../../../clients/driver-protocol.ts';
-import type { LibraryClient } from '../../../clients/library-client.ts';
+import type { Item, Output } from '../../../clients/driver-protocol.ts';
+import type { Handler, LibraryClient } from '../../../clients/library-client.ts';
 import { never, numbers, type Subject } from '../scenario.ts';
 import type { Scene } from '../scene.ts';
 
@@ -224,6 +224,33 @@ export const attempts: Subject = {
           [0, 1],
           [1, 1],
         ]);
+      },
+    },
+    {
+      promise: 'uses no attempt of a record or job when a serializer says "later" in its transaction',
+      async check({ client, topic, queue, admin, createTopic, store, stored }) {
+        const [target, followUps] = [await createTopic('out'), `${queue}-next`];
+        const attempts: number[] = [];
+        /** Each call writes its data, and the first calls also make one of the failing writes. */
+        const writer =
+          (failing: Output[]): Handler<Output[]> =>
+          ({ data, attempt }) => {
+            attempts.push(attempt);
+            return [{ topic: target, data }, ...failing.splice(0, 1)];
+          };
+        const outage = (destination: { topic: string } | { queue: string }): Output[] =>
+          (['RetryAfter', 'Postpone'] as const).map((later) => ({ ...destination, data: 0, later }));
+        await admin.queues.create(queue, { attempts: 1 });
+        await Promise.all([store(topic, ['record']), client.add(queue, 'one', 'job')]);
+        client.transform(topic, topic, writer(outage({ topic: target })), { attempts: 1 });
+        const writeForJob = writer([...outage({ topic: target }), ...outage({ queue: followUps })]);
+        client.work(queue, async (job, call) => void call.outputs.push(...(await writeForJob(job, call))));
+        await client.wait(queue, 'one');
+        await client.until(
+          async () => (await stored(target)).length + (await stored(`${topic}-dead`)).length >= 2,
+        );
+        expect(await stored(target)).to.have.members(['record', 'job']);
+        expect(attempts).to.deep.equal([1, 1, 1, 1, 1, 1, 1, 1]);
       },
     },
   ],
