@@ -6,6 +6,7 @@ import pytest
 
 import tidemark
 from tidemark import _adds
+from tidemark._middleware import Sends
 from tidemark._runtime import runtime
 
 
@@ -17,7 +18,7 @@ def add(client, monkeypatch):
 
     def add(data, **options):
         core = client.queue("q")._core
-        future = runtime.submit(core._add(core.recurring_job(data, options)))
+        future = runtime.submit(core._add(core.new_job(data, options, Sends(()))))
         runtime.submit(asyncio.sleep(0)).result()
         return future
 

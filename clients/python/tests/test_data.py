@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 import json
 from dataclasses import dataclass, field, make_dataclass
-from datetime import date, datetime, time, timezone
+from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from typing import Annotated, Any, Literal, TypedDict
 from uuid import UUID
@@ -49,6 +49,18 @@ def test_a_dataclass_comes_back_with_its_types():
     assert make_record(sent, topic=offline.topic("t", type=Order)).data == sent
     assert make_job([sent], queue=offline.queue("q", type=list[Order])).data == [sent]
     assert make_job(queue=offline.queue("q", type=Order)).data is None
+
+
+@pytest.mark.parametrize("sent", [timedelta(0), timedelta(microseconds=-1), timedelta.max, timedelta.min])
+def test_a_timedelta_comes_back_exactly(sent):
+    assert make_record(sent, topic=offline.topic("t", type=timedelta)).data == sent
+
+
+def test_a_timedelta_is_a_duration_of_iso_8601():
+    assert make_record(timedelta(days=1, minutes=1.5)).value == b'"P1DT90S"'
+    assert read(timedelta, '"-PT2H03M4.5S"') == -timedelta(hours=2, minutes=3, seconds=4.5)
+    with pytest.raises(tidemark.UnrecoverableError, match="not a duration"):
+        read(timedelta, '"P1M"')
 
 
 def test_a_pydantic_model_comes_back_with_its_types():

@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import queue
+import uuid
 
 import pytest
 
@@ -175,3 +176,62 @@ def test_jobs_with_asyncio(address):
                 assert (await AdminServiceStub(channel).ListTopics(ListTopicsRequest())).topics
 
     asyncio.run(main())
+
+
+def test_a_uuid_is_an_id_or_key_as_its_text(client):
+    jobs, topic, given = client.queue("uuids"), client.topic("uuid-keys"), uuid.uuid4()
+    assert jobs.add(id=given, key=given).id == jobs.find(given).id == str(given)
+    jobs.process(lambda job: job.transaction.send(topic, job.key, key=given))
+    jobs.wait(given)
+    assert jobs.discard(given) == 0
+    topic.send(str(given), key=given, id=given)
+    with topic.producer() as producer:
+        producer.send(str(given), key=given)
+    assert [(record.key, record.data) for record in first(topic, 3)] == [(str(given), str(given))] * 3
+
+
+@pytest.mark.parametrize("closed", ["worker", "client"])
+@pytest.mark.parametrize("interface", ["blocking", "asyncio"])
+def test_a_handler_that_closes_its_worker_or_client_completes_its_job(client, address, interface, closed):
+    jobs = client.queue(f"closing-{interface}-{closed}", partitions=1)
+    jobs.add_many([tidemark.NewJob(id="first"), tidemark.NewJob(id="second")])
+    owners = queue.SimpleQueue()
+
+    async def close(job):
+        await owners.get().close()
+
+    async def main():
+        async with tidemark.aio.connect(address) as own:
+            worker = own.queue(jobs.name).process(close)
+            owners.put(worker if closed == "worker" else own)
+            await worker.wait()
+
+    if interface == "asyncio":
+        asyncio.run(main())
+    else:
+        with tidemark.connect(address) as own:
+            worker = own.queue(jobs.name).process(lambda job: owners.get().close())
+            owners.put(worker if closed == "worker" else own)
+            worker.wait()
+    assert [jobs.find(id).state for id in ("first", "second")] == ["completed", "waiting"]
+
+
+@pytest.mark.parametrize(
+    ("call", "valid"),
+    [
+        (lambda client: tidemark.connect(typo=1), "send_timeout"),
+        (lambda client: tidemark.aio.connect(typo=1), "ca_file"),
+        (lambda client: client.topic("t", typo=1), "deserializer"),
+        (lambda client: client.queue("q", typo=1), "max_active"),
+        (lambda client: client.topic("t").send(1, typo=1), "partition"),
+        (lambda client: client.topic("t").producer().send(1, typo=1), "headers"),
+        (lambda client: next(client.topic("t").read(typo=1)), "follow"),
+        (lambda client: client.topic("t").process("g", print, typo=1), "attempts"),
+        (lambda client: client.queue("q").add(typo=1), "debounce"),
+        (lambda client: client.queue("q").cron("c", "* * * * *", typo=1), "priority"),
+        (lambda client: tidemark.Transaction().send(client.topic("t"), 1, typo=1), "delay"),
+    ],
+)
+def test_an_unknown_option_is_named_with_the_valid_ones(client, call, valid):
+    with pytest.raises(tidemark.InvalidRequestError, match=f"'typo' is unknown; use .*{valid}"):
+        call(client)

@@ -29,6 +29,10 @@ class Worker(WorkerHandle):
         await wait_async(runtime.submit(self._core.wait()))
 
     async def close(self, timeout: float | None = None) -> None:
-        """Gives running handlers `timeout` or `shutdown_timeout` seconds, and gives back all other work."""
+        """Gives running handlers `timeout` or `shutdown_timeout` seconds, and gives back all other work.
+
+        In the worker's own handler, it does not wait.
+        """
         self.stop(timeout)
-        await self.wait()
+        if not self._core.is_caller:
+            await self.wait()

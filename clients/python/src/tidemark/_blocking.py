@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Generator, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from uuid import UUID
 
 import grpc
 from google.protobuf.message import Message
@@ -17,6 +18,8 @@ from ._handles import ClientHandle, DeliveryHandle, ProducerHandle, TopicHandle
 from ._middleware import Sends
 from ._new_jobs import AddedJob, Flow
 from ._options import (
+    AllQueueOptions,
+    AllTopicOptions,
     ConnectOptions,
     GroupOptions,
     QueueOptions,
@@ -24,6 +27,7 @@ from ._options import (
     RecordOptions,
     SendOptions,
     TopicOptions,
+    known,
 )
 from ._producer import BUFFER_BYTES, ProducerCore
 from ._queue import QueueCore, adding_flow
@@ -48,7 +52,7 @@ def connect(brokers: str | Sequence[str] | None = None, **options: Unpack[Connec
     `brokers` are addresses as HOST:PORT, in a list or separated by commas. The default is TIDEMARK_BROKERS,
     and then localhost:9290. Raises InvalidRequestError for an invalid address or option.
     """
-    return Client(Session(brokers, **options))
+    return Client(Session(brokers, **known(options, ConnectOptions)))
 
 
 class Client(ClientHandle):
@@ -68,7 +72,7 @@ class Client(ClientHandle):
     def topic(self, name: str, *, type: type[T], **options: Unpack[TopicOptions]) -> Topic[T]: ...
     def topic(self, name: str, **options: Any) -> Topic[Any]:
         """Returns a handle to a topic with data of this `type`. The first write or worker creates it."""
-        return Topic(name, TopicCore(self._session, name, **options))
+        return Topic(name, TopicCore(self._session, name, **known(options, AllTopicOptions)))
 
     @overload
     def queue(self, name: str, **options: Unpack[QueueOptions]) -> Queue[Any]: ...
@@ -80,7 +84,7 @@ class Client(ClientHandle):
     def queue(self, name: str, *, type: type[T], **options: Unpack[QueueOptions]) -> Queue[T]: ...
     def queue(self, name: str, **options: Any) -> Queue[Any]:
         """Returns a handle to a job queue with data of this `type`. The first job or worker creates it."""
-        return Queue(name, QueueCore(self._session, name, **options))
+        return Queue(name, QueueCore(self._session, name, **known(options, AllQueueOptions)))
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[Transaction]:
@@ -101,7 +105,11 @@ class Client(ClientHandle):
         **options: Unpack[GroupOptions],
     ) -> Worker:
         """Works like `Topic.process` for several topics. Each record is decoded as its own topic says."""
-        return Worker(GroupWorker(self._cores_of(topics), group, handler_of(handler), "records", **options))
+        return Worker(
+            GroupWorker(
+                self._cores_of(topics), group, handler_of(handler), "records", **known(options, GroupOptions)
+            )
+        )
 
     def add_flow(self, flow: Flow) -> AddedJob:
         """Stores a tree of jobs as a whole, and returns its root. Each parent runs after its children."""
@@ -124,7 +132,10 @@ class Client(ClientHandle):
             wait(self._session.submit(self._session.run()))
 
     def close(self, timeout: float | None = None) -> None:
-        """Closes workers and producers within `timeout` or `shutdown_timeout`. Raises their unseen errors."""
+        """Closes workers and producers within `timeout` or `shutdown_timeout`. Raises their unseen errors.
+
+        In a handler of this client, it does not wait, and logs those errors.
+        """
         try:
             result_of(self._session.close(timeout))
         except KeyboardInterrupt:
@@ -152,7 +163,7 @@ class Topic(TopicHandle[T]):
 
     def send(self, data: T | Special, **options: Unpack[SendOptions]) -> Receipt:
         """Stores one record. After UnavailableError or an interruption, it may or may not be stored."""
-        with self._core.sending(data, **options) as future:
+        with self._core.sending(data, **known(options, SendOptions)) as future:
             return wait(future)
 
     def producer(self, *, buffer_bytes: int = BUFFER_BYTES) -> Producer[T]:
@@ -168,7 +179,7 @@ class Topic(TopicHandle[T]):
     def read_batches(self, **options: Unpack[ReadOptions]) -> Generator[list[Record[T]], None, None]:
         """Works like `read`, but yields the records that have arrived together."""
         deserializer = self._core.deserializer
-        with contextlib.closing(Cursor(self._core.read(**options))) as cursor:
+        with contextlib.closing(Cursor(self._core.read(**known(options, ReadOptions)))) as cursor:
             while messages := wait(self._core.session.submit(cursor.next())):
                 yield [Record(message, deserializer) for message in messages]
 
@@ -176,7 +187,9 @@ class Topic(TopicHandle[T]):
         self, group: str, handler: Callable[[Record[T]], object], **options: Unpack[GroupOptions]
     ) -> Worker:
         """Starts a worker that handles each record at least once, in the order of its partition."""
-        return Worker(GroupWorker([self._core], group, handler_of(handler), "records", **options))
+        return Worker(
+            GroupWorker([self._core], group, handler_of(handler), "records", **known(options, GroupOptions))
+        )
 
     def process_batches(
         self,
@@ -188,21 +201,32 @@ class Topic(TopicHandle[T]):
     ) -> Worker:
         """Works like `process`, with lists of one partition's records. A failed list is repeated singly."""
         return Worker(
-            GroupWorker([self._core], group, handler_of(handler), "batches", max_records, **options)
+            GroupWorker(
+                [self._core],
+                group,
+                handler_of(handler),
+                "batches",
+                max_records,
+                **known(options, GroupOptions),
+            )
         )
 
     def transform(
         self, group: str, handler: Callable[[Record[T], Transaction], object], **options: Unpack[GroupOptions]
     ) -> Worker:
         """Works like `process`, and stores what the handler sends in its transaction exactly once."""
-        return Worker(GroupWorker([self._core], group, handler_of(handler), "transactions", **options))
+        return Worker(
+            GroupWorker(
+                [self._core], group, handler_of(handler), "transactions", **known(options, GroupOptions)
+            )
+        )
 
 
 class Producer(ProducerHandle, Generic[T]):
     """Sends records in batches. With `acks="all"`, it stores each one once and in order."""
 
     def send(
-        self, data: T | Special, *, key: str | bytes | None = None, **options: Unpack[RecordOptions]
+        self, data: T | Special, *, key: str | bytes | UUID | None = None, **options: Unpack[RecordOptions]
     ) -> Delivery:
         """Buffers a record. Raises UnavailableError if the buffer stays full for `send_timeout`."""
         while (place := self._core.append(data, key, options)) is None:

@@ -6,6 +6,7 @@ import builtins
 from collections.abc import Callable, Coroutine, Iterable
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypeVar, overload
+from uuid import UUID
 
 from ._blocking_worker import Worker, handler_of
 from ._data import deserialize
@@ -50,10 +51,10 @@ class Queue(QueueHandle[T]):
             return wait(future)
 
     @overload
-    def wait(self, id: str, *, timeout: float | None = None) -> Any: ...
+    def wait(self, id: str | UUID, *, timeout: float | None = None) -> Any: ...
     @overload
-    def wait(self, id: str, *, timeout: float | None = None, type: type[R]) -> R: ...
-    def wait(self, id: str, *, timeout: float | None = None, type: Any = None) -> Any:
+    def wait(self, id: str | UUID, *, timeout: float | None = None, type: type[R]) -> R: ...
+    def wait(self, id: str | UUID, *, timeout: float | None = None, type: Any = None) -> Any:
         """Returns a job's result. Raises JobFailedError, NotFoundError, or WaitTimeoutError at `timeout`."""
         return deserialize(choose_deserializer(type, None), self._read(self._core.wait(id, timeout)))
 
@@ -63,15 +64,15 @@ class Queue(QueueHandle[T]):
         """Starts a worker for 1 to 1,000 jobs at a time. The handler's result must have a JSON form."""
         return Worker(QueueWorker(self._core, handler_of(handler), concurrency, max_processing_time))
 
-    def find(self, id: str) -> JobInfo[T] | None:
+    def find(self, id: str | UUID) -> JobInfo[T] | None:
         """Returns the unfinished job with this ID, or else the last one that the queue still remembers."""
         return self._read(JobCalls(self._core).find(id))
 
-    def cancel(self, id: str) -> CancelOutcome:
+    def cancel(self, id: str | UUID) -> CancelOutcome:
         """Cancels an unfinished job for good. A running handler is told, and its result is ignored."""
         return self._write(JobCalls(self._core).cancel(id))
 
-    def run_now(self, id: str) -> bool:
+    def run_now(self, id: str | UUID) -> bool:
         """Ends the delay or backoff of a job. Returns False if no delayed or retrying job has this ID."""
         return self._write(JobCalls(self._core).run_now(id))
 
@@ -85,7 +86,7 @@ class Queue(QueueHandle[T]):
         """Returns up to `limit` (at most 100,000) jobs. Pass the last one as `after` to get the next."""
         return self._read(JobCalls(self._core).jobs(state, limit, after))
 
-    def resend(self, *jobs: str | JobInfo[T]) -> int:
+    def resend(self, *jobs: str | UUID | JobInfo[T]) -> int:
         """Gives new attempts to dead jobs, which can be named by ID. Returns how many it has resent."""
         return self._write(JobCalls(self._core).resend(jobs))
 
@@ -93,7 +94,7 @@ class Queue(QueueHandle[T]):
         """Resends all dead jobs. After UnavailableError, some of them may have been resent."""
         return self._write(JobCalls(self._core).resend(None))
 
-    def discard(self, *jobs: str | JobInfo[T]) -> int:
+    def discard(self, *jobs: str | UUID | JobInfo[T]) -> int:
         """Removes dead jobs, which can be named by ID. Returns how many it has removed."""
         return self._write(JobCalls(self._core).discard(jobs))
 

@@ -26,6 +26,10 @@ class Worker(WorkerHandle):
         wait(runtime.submit(self._core.wait()))
 
     def close(self, timeout: float | None = None) -> None:
-        """Gives running handlers `timeout` or `shutdown_timeout` seconds, and gives back all other work."""
+        """Gives running handlers `timeout` or `shutdown_timeout` seconds, and gives back all other work.
+
+        In the worker's own handler, it does not wait.
+        """
         self.stop(timeout)
-        self.wait()
+        if not self._core.is_caller:
+            self.wait()

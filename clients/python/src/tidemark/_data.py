@@ -8,11 +8,12 @@ import json
 import math
 import re
 from collections.abc import Callable, Iterator
-from datetime import date, time
+from datetime import date, time, timedelta
 from decimal import Decimal
 from typing import Any, Final, Literal
 from uuid import UUID
 
+from ._django import is_lazy_text
 from ._errors import InvalidRequestError, Postpone, RetryAfter, UnrecoverableError
 from ._options import Serializer
 
@@ -59,6 +60,13 @@ def _dump_model(model: Any) -> Any:
     return dumped
 
 
+def _iso_duration(duration: timedelta) -> str:
+    """Django and Pydantic write ISO 8601 too. A number would not show its unit, and could be rounded."""
+    sign, size = "-" if duration.days < 0 else "", abs(duration)
+    fraction = f".{size.microseconds:06}" if size.microseconds else ""
+    return f"{sign}P{size.days}DT{size.seconds}{fraction}S"
+
+
 def _plain(data: Any) -> Any:
     """Converts a value that the `json` module does not know. Pydantic is recognized without importing it."""
     if data is NULL:
@@ -67,7 +75,9 @@ def _plain(data: Any) -> Any:
         raise TypeError("only the whole data of a record can be a tombstone")
     if isinstance(data, (date, time)):
         return data.isoformat()
-    if isinstance(data, (UUID, Decimal)):
+    if isinstance(data, timedelta):
+        return _iso_duration(data)
+    if isinstance(data, (UUID, Decimal)) or is_lazy_text(data):
         return str(data)
     if isinstance(data, enum.Enum):
         return data.value

@@ -18,6 +18,12 @@ def uses_databases() -> bool:
     return is_loaded and bool(sys.modules["django.conf"].settings.configured)
 
 
+def is_lazy_text(value: object) -> bool:
+    """Recognizes the result of `gettext_lazy` or `reverse_lazy`. A lazy value has the methods of its type."""
+    lazy = getattr(sys.modules.get("django.utils.functional"), "Promise", ())
+    return isinstance(value, lazy) and hasattr(value, "casefold")
+
+
 def _open_connections() -> list[Any]:
     """Returns the connections of this thread. One inside a transaction belongs to the code that began it."""
     connections = sys.modules["django.db"].connections.all()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from concurrent.futures import Future
 from functools import cached_property
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar, cast
+from uuid import UUID
 
 from ._data import Deserializer, Special, deserialize, serialize, to_json
 from ._errors import closed, invalid
@@ -47,11 +48,11 @@ class JobTransaction:
         topic: TopicHandle[T],
         data: T | Special,
         *,
-        key: str | None = None,
+        key: str | UUID | None = None,
         headers: Headers | None = None,
     ) -> None:
         """Adds a record without waiting. Raises ClosedError after the handler has returned or timed out."""
-        require_text("key", key)
+        key = require_text("key", key)
         with Sends(topic._core.session.middleware) as sends:
             new = topic._core.new_record(data, {"key": key, "headers": headers}, sends)
             value = new.value if new.HasField("value") else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import datetime
 from typing import Any, TypeVar, cast
+from uuid import UUID
 
 from google.protobuf.message import Message
 
@@ -34,17 +35,17 @@ class JobCalls:
         request.queue, session = self._queue.name, self._queue.session
         return await session.call(request, response, session.deadline(), repeat)
 
-    async def find(self, id: str) -> JobInfo[Any] | None:
+    async def find(self, id: str | UUID) -> JobInfo[Any] | None:
         request = pb.FindJobRequest(id=require_text("id", id), max_message_bytes=MAX_MESSAGE_BYTES)
         response = await self._call(request, pb.FindJobResponse)
         return JobInfo(response.job, self._queue.deserializer) if response.HasField("job") else None
 
-    async def cancel(self, id: str) -> CancelOutcome:
+    async def cancel(self, id: str | UUID) -> CancelOutcome:
         request = pb.CancelJobRequest(id=require_text("id", id))
         response = await self._call(request, pb.CancelJobResponse, "in turn")
         return cast(CancelOutcome, _CANCEL_OUTCOMES[response.outcome])
 
-    async def run_now(self, id: str) -> bool:
+    async def run_now(self, id: str | UUID) -> bool:
         request = pb.RunJobNowRequest(id=require_text("id", id))
         return (await self._call(request, pb.RunJobNowResponse, "in turn")).found
 
@@ -68,14 +69,14 @@ class JobCalls:
             request.after = page[-1].reference
         return jobs
 
-    async def resend(self, jobs: Sequence[str | JobInfo[Any]] | None) -> int:
+    async def resend(self, jobs: Sequence[str | UUID | JobInfo[Any]] | None) -> int:
         return await self._change_dead(pb.ResendJobsRequest, pb.ResendJobsResponse, jobs)
 
-    async def discard(self, jobs: Sequence[str | JobInfo[Any]] | None) -> int:
+    async def discard(self, jobs: Sequence[str | UUID | JobInfo[Any]] | None) -> int:
         return await self._change_dead(pb.DiscardJobsRequest, pb.DiscardJobsResponse, jobs)
 
     async def _change_dead(
-        self, request: Any, response: Any, jobs: Sequence[str | JobInfo[Any]] | None
+        self, request: Any, response: Any, jobs: Sequence[str | UUID | JobInfo[Any]] | None
     ) -> int:
         """Changes the given dead jobs, or all of them if `jobs` is None."""
         if jobs is None:
@@ -83,7 +84,7 @@ class JobCalls:
             return int((await self._call(request(all=True), response, "if refused")).count)
         references, count = [], 0
         for job in jobs:
-            if not isinstance(job, str):
+            if not isinstance(job, (str, UUID)):
                 references.append(_reference(job))
             elif (found := await self.find(job)) and found.state == "dead":
                 references.append(found.reference)

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal
+from uuid import UUID
 
 from ._errors import invalid, log
 
@@ -87,7 +88,8 @@ class Sends:
         """Returns the options with the headers that the middleware has set."""
         if not self._middleware:
             return options
-        message = Outgoing(kind, destination, options.get("key"), data, dict(options.get("headers") or {}))
+        key = str(given) if isinstance(given := options.get("key"), UUID) else given
+        message = Outgoing(kind, destination, key, data, dict(options.get("headers") or {}))
         context, blocks = contextvars.copy_context(), contextlib.ExitStack()
         self._open.append((message, context, blocks))
         try:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
 from os import PathLike
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, TypedDict, TypeVar
+from uuid import UUID
 
 from ._errors import invalid
 from ._middleware import Middleware
@@ -15,6 +16,7 @@ Start = Literal["earliest", "latest"] | datetime | Mapping[int, int]
 Backoff = float | Sequence[float]
 Serializer = Callable[[Any], bytes | str | None]
 Path = str | PathLike[str]
+Options = TypeVar("Options", bound=Mapping[str, object])
 
 
 class ConnectOptions(TypedDict, total=False):
@@ -58,6 +60,21 @@ class QueueOptions(TypedDict, total=False):
     serializer: Serializer
 
 
+class TypedOptions(TypedDict, total=False):
+    """The overloads of `topic` and `queue` list these apart, because they decide the type of the data."""
+
+    type: Any
+    deserializer: Callable[[bytes], Any]
+
+
+class AllTopicOptions(TopicOptions, TypedOptions):
+    pass
+
+
+class AllQueueOptions(QueueOptions, TypedOptions):
+    pass
+
+
 class RecordOptions(TypedDict, total=False):
     headers: Headers | None
     routing_key: str | None
@@ -67,8 +84,8 @@ class RecordOptions(TypedDict, total=False):
 
 
 class SendOptions(RecordOptions, total=False):
-    key: str | bytes | None
-    id: str | None
+    key: str | bytes | UUID | None
+    id: str | UUID | None
     """A record with the key and ID of a recent one is dropped. The default is random."""
     partition: int | None
 
@@ -94,7 +111,7 @@ class GroupOptions(TypedDict, total=False):
 
 
 class CronOptions(TypedDict, total=False):
-    key: str | None
+    key: str | UUID | None
     """Jobs with the same key run one after the other."""
     headers: Headers | None
     priority: int | None
@@ -107,13 +124,21 @@ class CronOptions(TypedDict, total=False):
 
 
 class JobOptions(CronOptions, total=False):
-    id: str | None
+    id: str | UUID | None
     name: str | None
     delay: float | None
     at: datetime | None
     debounce: float | None
     """The job is due after this time, and replaces the waiting job with its `id`."""
     revision: int | None
+
+
+def known(options: Options, kind: Any) -> Options:
+    """Returns the options, unless one of them is missing in the TypedDict `kind`."""
+    for name in options:
+        if name not in kind.__optional_keys__:
+            raise invalid(f"the option {name!r} is unknown; use {', '.join(sorted(kind.__optional_keys__))}")
+    return options
 
 
 def to_utf8(option: str, text: str) -> bytes:
@@ -127,6 +152,8 @@ def require_text(option: str, value: object) -> str | None:
     if value is None:
         return None
     if not isinstance(value, str):
+        if isinstance(value, UUID):
+            return str(value)
         raise invalid(f"{option} is {value!r}; pass a str")
     to_utf8(option, value)
     return value

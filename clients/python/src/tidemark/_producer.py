@@ -30,7 +30,7 @@ from ._errors import (
 from ._exit import drain_producers
 from ._hosts import call_when_celery_child_exits
 from ._middleware import Sends
-from ._options import to_utf8
+from ._options import RecordOptions, known, to_utf8
 from ._process import Process
 from ._records import Receipt, new_record, to_receipt
 from ._runtime import Changes, first_of, runtime
@@ -130,7 +130,7 @@ class ProducerCore:
             return self.append(data, changed.pop("key"), changed, sends)
 
     def append(
-        self, data: object, key: str | bytes | None, options: Any, sends: Sends | None = None
+        self, data: object, key: Any, options: Any, sends: Sends | None = None
     ) -> tuple[Batch, int] | None:
         """Returns the batch and index of the added record, or None if the buffer is full."""
         if self._middleware and not sends:
@@ -145,7 +145,7 @@ class ProducerCore:
             key = key.encode() if key.isascii() else to_utf8("key", key)
         # Anything unusual is validated first, because a failed `add` would leave an empty record behind.
         if options or type(value) is not bytes or not (key is None or type(key) is bytes):
-            record = new_record(value, key, **options)
+            record = new_record(value, key, **known(options, RecordOptions))
             size = record.ByteSize() + ENTRY_BYTES * (1 + len(record.headers))
         else:
             record, size = None, ENTRY_BYTES + len(value) + (len(key) if key else 0)

@@ -7,13 +7,14 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from typing import Any
+from uuid import UUID
 
 from ._adds import Outcome
 from ._data import Deserializer, bytes_or_json, job_value
 from ._errors import JobFailedError, NotFoundError, TidemarkError, invalid
 from ._middleware import Sends
 from ._new_jobs import AddedJob, AddJobsError, Flow, NewJob, job_message
-from ._options import Backoff, Serializer, backoff_fields, milliseconds
+from ._options import Backoff, CronOptions, JobOptions, Serializer, backoff_fields, known, milliseconds
 from ._session import Session
 from ._typed_json import choose_deserializer
 from ._waits import JobWait
@@ -78,12 +79,12 @@ class QueueCore:
         self.session.forget_declaration(self._declaration)
 
     def new_job(self, data: object, options: Mapping[str, Any], sends: Sends) -> pb.NewJob:
-        options = sends.begin("job", self.name, data, options)
+        options = sends.begin("job", self.name, data, known(options, JobOptions))
         return job_message(job_value(self.serializer, data), **options)
 
     def recurring_job(self, data: object, options: Mapping[str, Any]) -> pb.NewJob:
         """The middleware does not see it, or every run would continue the trace that has created it."""
-        return self.new_job(data, options, Sends(()))
+        return self.new_job(data, known(options, CronOptions), Sends(()))
 
     @contextlib.contextmanager
     def adding(self, data: object, options: Mapping[str, Any]) -> Iterator[Future[AddedJob]]:
@@ -117,7 +118,9 @@ class QueueCore:
         await self.ensure()
         return _require_all(await self.session.adds.add_many(self.name, jobs))
 
-    async def wait(self, id: str, timeout: float | None) -> bytes:
+    async def wait(self, id: str | UUID, timeout: float | None) -> bytes:
+        if isinstance(id, UUID):
+            id = str(id)
         if not isinstance(id, str):
             raise invalid(f"id is {id!r}; pass a str, such as the `id` of what `add` has returned")
         if not (timeout is None or isinstance(timeout, (int, float))):

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from typing import Any, Generic, Protocol, TypeVar
+from uuid import UUID
 
 from ._data import Deserializer, deserialize
 from ._errors import invalid
@@ -28,6 +29,8 @@ def to_bytes(option: str, value: object) -> bytes | None:
         return to_utf8(option, value)
     if value is None or isinstance(value, bytes):
         return value
+    if isinstance(value, UUID):
+        return str(value).encode()
     raise invalid(f"{option} is {value!r}; pass a str or bytes")
 
 
@@ -54,7 +57,7 @@ def from_headers(headers: Iterable[Header]) -> dict[str, bytes | None]:
 
 def new_record(
     value: bytes | None,
-    key: str | bytes | None = None,
+    key: str | bytes | UUID | None = None,
     *,
     headers: Headers | None = None,
     routing_key: str | None = None,

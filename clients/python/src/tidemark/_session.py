@@ -17,7 +17,7 @@ from google.protobuf.message import Message
 from ._adds import Adds
 from ._calls import Call, Repeat
 from ._connections import Connections
-from ._errors import ForkError, closed, require_range
+from ._errors import ForkError, closed, log, require_range
 from ._gate import Gate
 from ._hosts import refuse_trio, require_real_threads
 from ._middleware import Middleware, require_middleware
@@ -227,11 +227,20 @@ class Session:
             self._is_closed = self.connections.is_closed = False
 
     def close(self, timeout: float | None) -> Future[None]:
-        """Starts the shutdown. A second call with a shorter timeout shortens the first one."""
+        """Starts the shutdown. A second call with a shorter timeout shortens the first one.
+
+        The shutdown waits for the client's handlers, so they get a future that has already ended.
+        """
         self._follow_fork()
-        if self._registration:
-            return runtime.submit(self._close(self.shutdown_timeout if timeout is None else timeout))
-        self._is_closed = True
+        if self._registration is None:
+            self._is_closed = True
+        else:
+            is_from_handler = any(worker.is_caller for worker in list(self.workers))
+            closing = runtime.submit(self._close(self.shutdown_timeout if timeout is None else timeout))
+            if not is_from_handler:
+                return closing
+            self.stop_workers(timeout)  # Otherwise the next handler could start before the shutdown does.
+            closing.add_done_callback(_log_failed_close)
         nothing: Future[None] = Future()
         nothing.set_result(None)
         return nothing
@@ -257,6 +266,11 @@ class Session:
     async def _await_writes(self, timeout: float) -> None:
         writes = [asyncio.wrap_future(write) for write in list(self._writes)]
         await first_of(asyncio.gather(*writes, return_exceptions=True), timeout=timeout)
+
+
+def _log_failed_close(closing: Future[None]) -> None:
+    if not closing.cancelled() and (error := closing.exception()):
+        log.error("a handler has closed the client, which has failed: %s", error)
 
 
 async def _finish_all(steps: Iterable[Awaitable[None]]) -> None:

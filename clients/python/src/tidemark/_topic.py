@@ -105,7 +105,7 @@ class TopicCore:
 
     @contextlib.contextmanager
     def sending(
-        self, data: object, *, id: str | None = None, partition: int | None = None, **options: Any
+        self, data: object, *, id: str | uuid.UUID | None = None, partition: int | None = None, **options: Any
     ) -> Iterator[Future[Receipt]]:
         """Starts a send. The block waits for it, so that the middleware ends in the caller's thread."""
         with Sends(self.session.middleware) as sends:
@@ -115,7 +115,7 @@ class TopicCore:
             sends.end([future.result()])
 
     async def store(
-        self, record: pb.NewRecord, id: str | None, deadline: float, partition: int | None = None
+        self, record: pb.NewRecord, id: str | uuid.UUID | None, deadline: float, partition: int | None = None
     ) -> Receipt:
         record.id = require_text("id", id) or uuid.uuid4().hex
         request = pb.ProduceRecordsRequest(

@@ -10,7 +10,7 @@ from ._data import Special, record_value
 from ._errors import closed
 from ._handles import TopicHandle
 from ._middleware import Sends
-from ._options import RecordOptions
+from ._options import RecordOptions, known
 from ._records import new_record
 from ._session import Session
 from ._topic import TopicCore, write_to
@@ -38,12 +38,13 @@ class Transaction:
         topic: TopicHandle[T],
         data: T | Special,
         *,
-        key: str | bytes | None = None,
+        key: str | bytes | uuid.UUID | None = None,
         **options: Unpack[RecordOptions],
     ) -> None:
         """Adds a record without waiting. Raises ClosedError after the transaction's end."""
         if self._has_ended:
             raise closed("transaction")
+        known(options, RecordOptions)
         core = topic._core
         if core.session.middleware:
             with Sends(core.session.middleware) as sends:

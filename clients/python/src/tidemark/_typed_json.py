@@ -15,7 +15,7 @@ import re
 import types
 import typing
 from collections.abc import Callable
-from datetime import date, datetime, time
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from functools import lru_cache
 from typing import Any
@@ -179,6 +179,19 @@ def _iso_text(text: str) -> str:
     return re.sub(r"\.\d+", lambda fraction: fraction[0][:7].ljust(7, "0"), text.replace("Z", "+00:00"))
 
 
+# Years and months have no fixed length, and a timedelta has no digits below a microsecond.
+_DURATION = re.compile(r"(-?)P(?=.)(?:(\d+)D)?(?:T(?=.)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:\.(\d{1,6})0*)?S)?)?")
+
+
+def _duration(text: str) -> timedelta:
+    if not (match := _DURATION.fullmatch(text)):
+        raise ValueError(f"{text!r:.50} is not a duration such as P1DT2H3M4.5S")
+    sign, *whole, fraction = match.groups("0")
+    days, hours, minutes, seconds = map(int, whole)
+    size = timedelta(days, seconds, int(fraction.ljust(6, "0")), minutes=minutes, hours=hours)
+    return -size if sign else size
+
+
 # Each type has the JSON types that it accepts, and its conversion.
 _SCALARS: dict[Any, tuple[tuple[type, ...], Converter]] = {
     types.NoneType: ((types.NoneType,), _untyped),
@@ -190,5 +203,6 @@ _SCALARS: dict[Any, tuple[tuple[type, ...], Converter]] = {
     UUID: ((str,), UUID),
     date: ((str,), date.fromisoformat),
     time: ((str,), lambda text: time.fromisoformat(_iso_text(text))),
+    timedelta: ((str,), _duration),
     datetime: ((str,), lambda text: datetime.fromisoformat(_iso_text(text))),
 }

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import abc
 import asyncio
+import contextvars
+import weakref
 from collections.abc import Coroutine
 from typing import Any
 
@@ -20,6 +22,9 @@ from ._visit import Visit
 
 # Each abandoned handler keeps a thread or task, and whatever it has locked or opened.
 MAX_ABANDONED = 100
+
+# Only the contexts of handlers have it. It is weak, because a handler can pass its context on to any task.
+_calling_worker = contextvars.ContextVar[weakref.ref["WorkerCore"]]("tidemark_worker")
 
 
 class WorkerCore(abc.ABC):
@@ -108,6 +113,7 @@ class WorkerCore(abc.ABC):
         return self._abandoned_handlers >= MAX_ABANDONED
 
     def start(self) -> None:
+        self._handler.context.run(_calling_worker.set, weakref.ref(self))
         self._handler.watch_loop()
         self._session.workers.add(self)
         self.dismiss()
@@ -125,6 +131,12 @@ class WorkerCore(abc.ABC):
     @property
     def has_ended(self) -> bool:
         return self._has_ended
+
+    @property
+    def is_caller(self) -> bool:
+        """Whether the current code may be a part of a running handler, which the worker's end waits for."""
+        calling = _calling_worker.get(None)
+        return calling is not None and calling() is self and self._running_handlers > 0
 
     def stop(self, timeout: float | None) -> None:
         """Starts no further handler, and abandons the running ones after the earliest timeout."""
@@ -177,9 +189,9 @@ class WorkerCore(abc.ABC):
         """Runs `work`, which calls the handler, and abandons it if it ignores its time limit."""
         if self._session.middleware:
             visit.use(self._session.middleware, self._describe)
-        running = visit.run.start(work)
-        self._running_handlers += 1
+        self._running_handlers += 1  # The handler's thread can read this at once.
         try:
+            running = visit.run.start(work)
             await visit.supervise(running, limit)
         finally:
             self._running_handlers -= 1

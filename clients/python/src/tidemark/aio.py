@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from uuid import UUID
 
 import grpc.aio
 from google.protobuf.message import Message
@@ -19,6 +20,8 @@ from ._hosts import refuse_trio
 from ._middleware import Sends
 from ._new_jobs import AddedJob, Flow
 from ._options import (
+    AllQueueOptions,
+    AllTopicOptions,
     ConnectOptions,
     GroupOptions,
     QueueOptions,
@@ -26,6 +29,7 @@ from ._options import (
     RecordOptions,
     SendOptions,
     TopicOptions,
+    known,
 )
 from ._producer import BUFFER_BYTES, ProducerCore
 from ._queue import QueueCore, adding_flow
@@ -52,7 +56,7 @@ def connect(brokers: str | Sequence[str] | None = None, **options: Unpack[Connec
     `brokers` are addresses as HOST:PORT, in a list or separated by commas. The default is TIDEMARK_BROKERS,
     and then localhost:9290. Raises InvalidRequestError for an invalid address or option.
     """
-    session = Session(brokers, **options)
+    session = Session(brokers, **known(options, ConnectOptions))
     session.is_async = True
     return Client(session)
 
@@ -74,7 +78,7 @@ class Client(ClientHandle):
     def topic(self, name: str, *, type: type[T], **options: Unpack[TopicOptions]) -> Topic[T]: ...
     def topic(self, name: str, **options: Any) -> Topic[Any]:
         """Returns a handle to a topic with data of this `type`. The first write or worker creates it."""
-        return Topic(name, TopicCore(self._session, name, **options))
+        return Topic(name, TopicCore(self._session, name, **known(options, AllTopicOptions)))
 
     @overload
     def queue(self, name: str, **options: Unpack[QueueOptions]) -> Queue[Any]: ...
@@ -86,7 +90,7 @@ class Client(ClientHandle):
     def queue(self, name: str, *, type: type[T], **options: Unpack[QueueOptions]) -> Queue[T]: ...
     def queue(self, name: str, **options: Any) -> Queue[Any]:
         """Returns a handle to a job queue with data of this `type`. The first job or worker creates it."""
-        return Queue(name, QueueCore(self._session, name, **options))
+        return Queue(name, QueueCore(self._session, name, **known(options, AllQueueOptions)))
 
     @contextlib.asynccontextmanager
     async def transaction(self) -> AsyncIterator[Transaction]:
@@ -107,7 +111,11 @@ class Client(ClientHandle):
         **options: Unpack[GroupOptions],
     ) -> Worker:
         """Works like `Topic.process` for several topics. Each record is decoded as its own topic says."""
-        return Worker(GroupWorker(self._cores_of(topics), group, handler_of(handler), "records", **options))
+        return Worker(
+            GroupWorker(
+                self._cores_of(topics), group, handler_of(handler), "records", **known(options, GroupOptions)
+            )
+        )
 
     async def add_flow(self, flow: Flow) -> AddedJob:
         """Stores a tree of jobs as a whole, and returns its root. Each parent runs after its children."""
@@ -132,7 +140,10 @@ class Client(ClientHandle):
             await wait_async(self._session.submit(self._session.run()))
 
     async def close(self, timeout: float | None = None) -> None:
-        """Closes workers and producers within `timeout` or `shutdown_timeout`. Raises their unseen errors."""
+        """Closes workers and producers within `timeout` or `shutdown_timeout`. Raises their unseen errors.
+
+        In a handler of this client, it does not wait, and logs those errors.
+        """
         try:
             await asyncio.shield(asyncio.wrap_future(self._session.close(timeout)))
         except asyncio.CancelledError:
@@ -159,7 +170,7 @@ class Topic(TopicHandle[T]):
 
     async def send(self, data: T | Special, **options: Unpack[SendOptions]) -> Receipt:
         """Stores one record. After UnavailableError or an interruption, it may or may not be stored."""
-        with self._core.sending(data, **options) as future:
+        with self._core.sending(data, **known(options, SendOptions)) as future:
             return await wait_async(future)
 
     def producer(self, *, buffer_bytes: int = BUFFER_BYTES) -> Producer[T]:
@@ -176,7 +187,7 @@ class Topic(TopicHandle[T]):
     async def read_batches(self, **options: Unpack[ReadOptions]) -> AsyncGenerator[list[Record[T]], None]:
         """Works like `read`, but yields the records that have arrived together."""
         deserializer = self._core.deserializer
-        with contextlib.closing(Cursor(self._core.read(**options))) as cursor:
+        with contextlib.closing(Cursor(self._core.read(**known(options, ReadOptions)))) as cursor:
             while messages := await wait_async(self._core.session.submit(cursor.next())):
                 yield [Record(message, deserializer) for message in messages]
 
@@ -184,7 +195,9 @@ class Topic(TopicHandle[T]):
         self, group: str, handler: Callable[[Record[T]], object], **options: Unpack[GroupOptions]
     ) -> Worker:
         """Starts a worker that handles each record at least once, in the order of its partition."""
-        return Worker(GroupWorker([self._core], group, handler_of(handler), "records", **options))
+        return Worker(
+            GroupWorker([self._core], group, handler_of(handler), "records", **known(options, GroupOptions))
+        )
 
     def process_batches(
         self,
@@ -196,21 +209,32 @@ class Topic(TopicHandle[T]):
     ) -> Worker:
         """Works like `process`, with lists of one partition's records. A failed list is repeated singly."""
         return Worker(
-            GroupWorker([self._core], group, handler_of(handler), "batches", max_records, **options)
+            GroupWorker(
+                [self._core],
+                group,
+                handler_of(handler),
+                "batches",
+                max_records,
+                **known(options, GroupOptions),
+            )
         )
 
     def transform(
         self, group: str, handler: Callable[[Record[T], Transaction], object], **options: Unpack[GroupOptions]
     ) -> Worker:
         """Works like `process`, and stores what the handler sends in its transaction exactly once."""
-        return Worker(GroupWorker([self._core], group, handler_of(handler), "transactions", **options))
+        return Worker(
+            GroupWorker(
+                [self._core], group, handler_of(handler), "transactions", **known(options, GroupOptions)
+            )
+        )
 
 
 class Producer(ProducerHandle, Generic[T]):
     """Sends records in batches. With `acks="all"`, it stores each one once and in order."""
 
     async def send(
-        self, data: T | Special, *, key: str | bytes | None = None, **options: Unpack[RecordOptions]
+        self, data: T | Special, *, key: str | bytes | UUID | None = None, **options: Unpack[RecordOptions]
     ) -> Delivery:
         """Buffers a record. Raises UnavailableError if the buffer stays full for `send_timeout`."""
         while (place := self._core.append(data, key, options)) is None:
