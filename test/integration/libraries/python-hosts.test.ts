@@ -2,9 +2,10 @@
 // its first line. The test of the README covers FastAPI.
 import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { expect } from 'chai';
 import { Program } from '../../clients/program.ts';
 import { hasClientTools, PYTHON, PYTHON_VARIABLES } from '../../clients/toolchains.ts';
@@ -38,6 +39,18 @@ async def ensure_slowly(topic):
     await asyncio.sleep(2)
     await ensure(topic)
 TopicCore.ensure = ensure_slowly`;
+
+const LAZY_VALUES = `
+from django.utils.functional import lazy
+import tidemark.testing
+for value in ("Hello", 7):
+    try:
+        print(tidemark.testing.make_record([lazy(lambda: value, type(value))()]).data)
+    except tidemark.InvalidRequestError as error:
+        print(error.name)`;
+
+/** This is longer than the `send_timeout` of the guide's Django application. */
+const OUTAGE_MS = 12_000;
 
 const UWSGI = [
   '-c',
@@ -214,6 +227,31 @@ describe('the Python library @extended', () => {
       const tests = start('manage.py', 'test');
       expect(await tests.end(), tests.stderr).to.equal(0);
       expect(tests.stderr).to.contain('Ran 2 tests');
+    });
+
+    it('keeps a worker that starts during an outage, and then declares its recurring job', async () => {
+      const reports = 'import tidemark; reports = tidemark.connect().queue("reports"); reports.create()';
+      await run('-c', `${reports}; reports.remove_cron("nightly")`);
+      let firstAt: number | undefined;
+      const gate = createServer((socket) => {
+        if (Date.now() - (firstAt ??= Date.now()) < OUTAGE_MS) return void socket.destroy();
+        const [host, port] = server.address.split(':');
+        pipeline(socket, connect(Number(port), host), socket, () => undefined);
+      }).unref();
+      await once(gate.listen(0, '127.0.0.1'), 'listening');
+      const address = `127.0.0.1:${(gate.address() as AddressInfo).port}`;
+      const manage = `import os, manage; os.environ["TIDEMARK_BROKERS"] = "${address}"; manage.main()`;
+      const worker = start('-c', manage, 'work', '--health-port=0');
+      await worker.until(() => worker.lines.length > 0);
+      const health = `http://127.0.0.1:${/\d+/.exec(worker.lines[0]!)![0]}`;
+      await worker.until(async () => (await fetch(health)).ok);
+      await worker.until(async () => (await run('-c', `${reports}; print(len(reports.crons()))`))[0] === '1');
+      expect(await worker.end('SIGTERM'), worker.stderr).to.equal(0);
+      gate.close();
+    });
+
+    it('stores a lazy value only if it is text', async () => {
+      expect(await run('-c', LAZY_VALUES)).to.deep.equal(["['Hello']", 'INVALID_RECORD']);
     });
 
     it('loses no attempt to a restart of the database', async () => {
