@@ -124,6 +124,14 @@ export class JobEventLoad extends ApplicationLoad {
     lastSteps.process(({ data }) => void paths.add(data));
     while (paths.size < 4) await process.pause(100);
     await added;
+    // A repeated call can have added a second root, whose steps must run too.
+    for (const queue of [steps, lastSteps]) {
+      const isEmpty = async (): Promise<boolean> => {
+        const { waiting, active, retrying } = await queue.counts();
+        return waiting + active + retrying === 0;
+      };
+      while (!(await this.until(process, isEmpty))) await process.pause(100);
+    }
     await tidemark.close({ timeout: LOCK_MS });
   }
 
