@@ -12,6 +12,7 @@ import { TIERED_TOPIC } from '../../tiering/tiering-options.ts';
 import { isClientTopic } from '../checkers/client-history.ts';
 import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
 import { EXPIRING_TABLE_TOPIC, TABLE_TOPIC } from '../checkers/table-checks.ts';
+import { isCleanupTopic } from '../loads/cleanup-load.ts';
 import type { SimHost } from '../nodes/sim-host.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
 import type { PartitionMetadata, SimulatedNode } from '../nodes/simulated-node.ts';
@@ -337,10 +338,10 @@ export class Nemesis {
     const node = this.#world.furthest();
     if (node === undefined) return false;
     if (!this.#world.hosts.every(({ key }) => isRegistered(node, key))) return false;
-    const ofClients = [...node.image.topicNames()].filter(
-      (name) => isClientTopic(name) || isInternalTopic(name),
+    const ofLoads = [...node.image.topicNames()].filter(
+      (name) => isClientTopic(name) || isCleanupTopic(name) || isInternalTopic(name),
     );
-    return [...partitionStatesIn(node), ...ofClients.flatMap((name) => node.partitionsOf(name))]
+    return [...partitionStatesIn(node), ...ofLoads.flatMap((name) => node.partitionsOf(name))]
       .filter(({ replicas }) => replicas.includes(host.id))
       .every(({ isr, leader }) => leader >= 0 && isr.filter((id) => id !== host.id).length >= 1);
   }
