@@ -37,6 +37,8 @@ export const grpcCoverage: Coverage = {
     AddJobs CancelJob DiscardJobs FindJob GetJobCounts ListQueueJobs ProcessJobs ResendJobs RunJobNow WaitForJob WatchJobs JobEventStream
     UpdateQueue EnsureQueue RemoveQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreCluster RestoreTopic WatchMetadata`),
   neverDenied: {
+    // Declined partitions of topics that the user may not see are left out.
+    ConsumerGroupHeartbeat: 'topicId',
     // The name of the queue is checked as that of its group.
     UpdateQueue: 'topic',
     // The ID is only compared with that of the queue's topic.

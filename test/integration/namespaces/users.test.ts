@@ -173,6 +173,28 @@ describe('users of namespaces, without ACLs @extended', () => {
     expect(await assigned()).to.deep.equal(['narrow.a']);
   });
 
+  it('cannot learn that a foreign partition exists by declining it', async () => {
+    await broker.create('curious');
+    await broker.operator.topics.createMany([{ name: 'hidden.a' }, { name: 'curious.a' }]);
+    const user = await broker.secured.as('curious');
+    const member = { groupId: 'curious.g', memberId: 'x', rebalanceTimeoutMs: 60_000, ownedPartitions: {} };
+    await user.call(groupService.FindCoordinator, { groupIds: [member.groupId] });
+    const join = async (...topics: readonly string[]) => {
+      const found = await Promise.all(topics.map((name) => broker.operator.topics.describe(name)));
+      const partitions = found.map(({ topicId }) => ({ topicId, partition: 0 }));
+      const request = {
+        ...member,
+        subscribedTopics: { names: ['curious.a'] },
+        declinedPartitions: { partitions },
+      };
+      return user.call(groupService.ConsumerGroupHeartbeat, request);
+    };
+    await until(async () => ((await join()).assignment?.partitions.length ?? 0) > 0);
+    const { memberEpoch } = await join();
+    expect((await join('hidden.a')).memberEpoch).to.equal(memberEpoch);
+    expect((await join('curious.a')).memberEpoch).to.be.above(memberEpoch);
+  });
+
   it('cannot exceed their limit on groups with a burst of commits', async () => {
     await broker.create('burst');
     await operatorCli('namespace alter burst --max-groups 3');

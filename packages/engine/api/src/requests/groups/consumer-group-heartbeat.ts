@@ -51,7 +51,9 @@ export const consumerGroupHeartbeat = defineRequest({
       resumes: request.resumes,
       sessionTimeoutMs: request.sessionTimeoutMs,
       owned: ownedPartitions === null ? undefined : keysOf(context, call, ownedPartitions),
-      declined: request.declinedPartitions ? keysOf(context, call, request.declinedPartitions) : undefined,
+      declined: request.declinedPartitions
+        ? declinedKeysOf(context, call, request.declinedPartitions)
+        : undefined,
     });
   },
 });
@@ -68,4 +70,21 @@ function keysOf(
     if (id !== undefined) keys.add(partitionKey(id, partition));
   }
   return keys;
+}
+
+/**
+ * A decline starts a new epoch only if its partition exists. So topics that the caller may not describe are
+ * left out, also if they are given by ID.
+ */
+function declinedKeysOf(
+  context: BrokerContext,
+  call: ApiCall,
+  declined: GroupPartitionsOutput,
+): PartitionSet {
+  const isVisible = ({ topicId }: { readonly topicId: string }): boolean => {
+    const id = topicIdOf(topicId);
+    const name = id && context.metadata.image.topicById(id)?.name;
+    return topicId === '' || (name !== undefined && visibleTopicId(context, call.caller, name) !== '');
+  };
+  return keysOf(context, call, { ...declined, partitions: declined.partitions.filter(isVisible) });
 }
