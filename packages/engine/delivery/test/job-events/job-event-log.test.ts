@@ -101,7 +101,7 @@ describe('the event log of a queue', () => {
       for (const id of ['a', 'c']) await queue.cancel(id);
       await queue.drain({ delayed: true });
       const { id } = await queue.add('e');
-      queue.process(() => 1n);
+      queue.process(() => new Map([[1, 2]]));
       await fixture.until(async () => (await queue.counts()).dead === 1);
       await queue.discardAll();
       expect(
@@ -340,9 +340,9 @@ describe('the transaction of a job', () => {
       await fixture.until(() => pinnedMs);
       void sendHeartbeatsInstead(fixture);
       let startedMs: number | undefined;
-      queue.process(({ transaction }) => {
+      queue.process(async ({ transaction }) => {
         startedMs = fixture.nowMs;
-        return tidemark.topic('effects').send('second', { transaction });
+        await tidemark.topic('effects').send('second', { transaction });
       });
       await fixture.pause(LOCK_MS + 500);
       await queue.drain();
