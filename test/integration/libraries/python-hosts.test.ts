@@ -116,8 +116,15 @@ describe('the Python library @extended', () => {
     start('-c', SQUARES);
     squares = started.pop();
   });
-  // SIGKILL would leave the children of a server running.
-  afterEach(() => Promise.all(started.splice(0).map((program) => program.end('SIGTERM'))));
+  // SIGKILL would leave the children of a server running. uWSGI can miss a SIGTERM while it starts its
+  // workers.
+  afterEach(async () => {
+    const programs = started.splice(0);
+    const repeated = setInterval(() => programs.forEach(({ process }) => process.kill('SIGTERM')), 1_000);
+    await Promise.all(programs.map((program) => program.end('SIGTERM'))).finally(() =>
+      clearInterval(repeated),
+    );
+  });
   after(async () => {
     if (squares === undefined) return;
     await squares.end('SIGKILL');
