@@ -22,6 +22,7 @@ const UNREACHABLE: Readonly<Record<string, string>> = {
   'client/src/jobs/compound-options.ts':
     'keepFinished keepFinished.age rateLimit rateLimit.per maxBacklog maxBacklog.overflow',
   'client/src/connect/add-flow.ts': 'addFlow',
+  'client/src/connect/add-many.ts': 'addMany',
   'client/src/connect/connect.ts': 'sendTimeout onError',
   'client/src/connect/queue-arguments.ts':
     'keepFinished rateLimit maxBacklog maxProcessingTime maxActive deduplicationWindow timeZone',
