@@ -5,7 +5,7 @@ import { EventEmitter } from 'node:events';
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { Metadata, type MethodDefinition } from '@grpc/grpc-js';
 import { WorkScheduler, type EventLoop, type Flow, type Priority, type RefusableCall } from '@tidemark/async';
-import type { CallTurns, HeldSession } from '@tidemark/grpc';
+import { refusalStatus, type CallTurns, type HeldSession } from '@tidemark/grpc';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
 import type { RequestTurns, ServerCall } from './server-call.ts';
 
@@ -76,7 +76,10 @@ export function requestTurns(
       const priority = turns.priority(sizeBytes, isFirst);
       if (turns.mayStart(priority)) return true;
       if (requestStream) turns.wait(priority, onTurn);
-      else turns.admit(priority, deadlineMs - clock.monotonicMs(), onTurn, refuse);
+      else
+        turns.admit(priority, deadlineMs - clock.monotonicMs(), onTurn, (error) =>
+          refuse(refusalStatus(error)),
+        );
       return false;
     },
   };

@@ -15,7 +15,13 @@ import {
   type ServiceListeners,
   Tracing,
 } from '@tidemark/broker';
-import { CallGate, HealthRegistry, HeldConnections, type ServiceRegistration } from '@tidemark/grpc';
+import {
+  ArrivingGrpcCall,
+  CallGate,
+  HealthRegistry,
+  HeldConnections,
+  type ServiceRegistration,
+} from '@tidemark/grpc';
 import type { ClientFacingServer } from '@tidemark/node';
 import type { ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
@@ -53,7 +59,7 @@ export interface ConnectionIdentity {
 type Gate = ConnectionIdentity['gate'] | 'anonymous';
 
 /** A connection as the broker sees it. Its `remoteAddress` is the name of the client. */
-export type AcceptedConnection = Parameters<CallGate['accept']>[2];
+export type AcceptedConnection = ArrivingGrpcCall['connection'];
 
 /** Where a call comes from, and where to send its frames. */
 export interface AcceptedCall extends Pick<ServerCallOptions, 'send' | 'finish'> {
@@ -237,8 +243,10 @@ export class SimListener implements ClientFacingServer {
     const timeout = timeoutMs < Infinity && { 'grpc-timeout': `${Math.ceil(timeoutMs)}m` };
     const requestMs = costs.requestMs(connection.remoteAddress);
     this.#scheduler.isRefusing = identity?.gate !== 'forwarded' && costs.isRefused?.(path) === true;
-    callGate.accept(streamOf(call), { ...headers, ...timeout, ':path': path }, connection, (turns) =>
-      call.start(requestTurns(turns, method, deadlineMs, clock, requestMs), listen),
+    callGate.accept(
+      new ArrivingGrpcCall(streamOf(call), { ...headers, ...timeout, ':path': path }, connection, (turns) =>
+        call.start(requestTurns(turns, method, deadlineMs, clock, requestMs), listen),
+      ),
     );
     this.#scheduler.isRefusing = false;
     return call;

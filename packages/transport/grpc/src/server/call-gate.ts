@@ -1,10 +1,10 @@
-// Passes each new HTTP/2 stream through the node's scheduler before a call is built for it. Building a
-// call costs several times more than refusing a bare stream, and an overloaded node refuses most of them.
+// Passes each new call through the node's scheduler before it is built, whatever its protocol. Building a
+// call costs several times more than refusing it, and an overloaded node refuses most of them.
 //
-// Contract: a refused call gets RESOURCE_EXHAUSTED with a retry pushback, and no handler has seen it. The
-// time that a call waits here counts against its deadline.
+// Contract: a refused call gets a `ThrottledError`, and no handler has seen it. The time that a call waits
+// here counts against its deadline.
 
-import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { IncomingHttpHeaders } from 'node:http';
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import {
   ConcurrencyLimits,
@@ -18,10 +18,8 @@ import { ThrottledError, type Clock } from '@tidemark/core';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
 import { CLIENT_ID_HEADER } from '../client/index.ts';
 import { nodeClock } from '../client/node-clock.ts';
-import type { CallStatus } from '../grpc-internals/server-call.ts';
 import { isPublicPath } from '../service-codecs.ts';
-import { errorStatus, trailersOnly } from './grpc-status.ts';
-import type { HeldConnections } from './held-connections.ts';
+import type { HeldConnections, HeldSession } from './held-connections.ts';
 
 export interface CallScheduling {
   readonly scheduler: WorkScheduler;
@@ -34,22 +32,29 @@ export interface CallScheduling {
   readonly forwardedFlow?: (headers: IncomingHttpHeaders) => Flow;
 }
 
-export const TIMEOUT_HEADER = 'grpc-timeout';
-export const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = {
-  H: 3.6e6,
-  M: 60_000,
-  S: 1_000,
-  m: 1,
-  u: 1e-3,
-  n: 1e-6,
-};
-/**
- * grpc-js converts a timeout to a 32-bit number of milliseconds, so one of 30 days would expire immediately.
- * A call with a longer timeout is served without a deadline. Its client still cancels it in time.
- */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
-/** A timeout in a header has at most eight digits. */
-const MAX_TIMEOUT_DIGITS = 99_999_999;
+/** A call as its protocol presents it to the gate. At most one of `start` and `refuse` is called. */
+export interface ArrivingCall {
+  /** `/package.Service/Method` */
+  readonly path: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly connection: PeerConnection;
+  /** The means to keep the connection from bringing further calls. */
+  readonly session: HeldSession;
+  /** False if the connection carries one call at a time, so that a client needs many connections. */
+  readonly isMultiplexed: boolean;
+  /** The time until the caller's deadline, in ms, or Infinity. */
+  readonly timeoutMs: number;
+  /** True if the call can no longer get a response. */
+  readonly isClosed: boolean;
+  /**
+   * `refuse` takes about this part (0 to 1) of the time of a refusal. Node spends the rest on parsing and
+   * closing the call, where it cannot be measured.
+   */
+  readonly responsePart: number;
+  refuse(error: ThrottledError): void;
+  /** If there is an `onEnd`, it must be called exactly once, when the call has ended. */
+  start(turns: CallTurns, waitedMs: number, onEnd: ((hasSucceeded: boolean) => void) | undefined): void;
+}
 
 /**
  * Clients with a retry policy wait exactly as long as the pushback says. So refusals use these values in
@@ -59,18 +64,8 @@ const PUSHBACKS_MS = [250, 400, 550, 700, 850, 1_000];
 const OVERLOADED =
   'this node is overloaded, and has not started the call; try again later, send fewer calls, or add brokers';
 
-/** The statuses are built once, and HTTP/2 sends a repeated header as a single byte. */
-const REFUSALS = PUSHBACKS_MS.map((pushbackMs) => {
-  const status = errorStatus(new ThrottledError(OVERLOADED, pushbackMs));
-  return { status, headers: trailersOnly(status) };
-});
-const END_STREAM = { endStream: true, sendDate: false };
-/**
- * The response takes about this part of the time of a refusal. Node spends the rest on opening and closing
- * the stream, where it cannot be measured.
- */
-const RESPONSE_PART = 1 / 7;
-const ignore = (): void => undefined;
+/** All errors with which the gate refuses calls, so that a protocol can build its responses once. */
+export const REFUSALS = PUSHBACKS_MS.map((pushbackMs) => new ThrottledError(OVERLOADED, pushbackMs));
 
 /** The place of one call in the scheduler, which its requests use after the call has started. */
 export class CallTurns {
@@ -104,10 +99,10 @@ export class CallTurns {
     priority: Priority,
     timeoutMs: number,
     start: () => void,
-    refuse: (status: CallStatus) => void,
+    refuse: (error: ThrottledError) => void,
   ): void {
     const gate = this.#gate;
-    gate.admit(this.flow, priority, { timeoutMs, start, refuse: () => refuse(gate.nextRefusal().status) });
+    gate.admit(this.flow, priority, { timeoutMs, start, refuse: () => refuse(gate.nextRefusal()) });
   }
 }
 
@@ -119,7 +114,7 @@ interface GatedMethod {
   readonly limits?: ConcurrencyLimits;
 }
 
-/** grpc-js rejects such a call when it has its turn. */
+/** Such a call is rejected when it has its turn. */
 const UNKNOWN_METHOD: GatedMethod = { priority: 'new', hasUrgentRequests: false };
 
 function gatedMethod(
@@ -164,38 +159,26 @@ export class CallGate {
     return this.#scheduling.forwardedFlow !== undefined;
   }
 
-  /** Calls `build` when the call may start, unless the stream is refused or closed before. */
-  accept(
-    stream: ServerHttp2Stream,
-    headers: IncomingHttpHeaders,
-    connection: PeerConnection,
-    build: (turns: CallTurns) => void,
-  ): void {
-    const { priority, hasUrgentRequests, limits } =
-      this.#methods.get(headers[':path'] ?? '') ?? UNKNOWN_METHOD;
-    const flow = this.#scheduling.forwardedFlow?.(headers) ?? this.#flowOf(connection, headers);
-    const turns = new CallTurns(this, flow, hasUrgentRequests);
-    const timeoutMs = takeTimeoutMs(headers);
-    // A stream that the client resets emits an error, which needs a listener.
-    stream.on('error', ignore);
+  /** Starts the call when it has its turn, unless it is refused or closed before. */
+  accept(call: ArrivingCall): void {
+    const { session, timeoutMs } = call;
+    const { priority, hasUrgentRequests, limits } = this.#methods.get(call.path) ?? UNKNOWN_METHOD;
+    const flow = this.#scheduling.forwardedFlow?.(call.headers) ?? this.#flowOf(call);
     const refuse = (): void => {
-      if (stream.closed || stream.destroyed || stream.headersSent) return;
-      const [session, startMs] = [stream.session!, this.#clock.monotonicMs()];
-      stream.respond(this.nextRefusal().headers, END_STREAM);
-      const usedMs = (this.#clock.monotonicMs() - startMs) / RESPONSE_PART;
+      if (call.isClosed) return;
+      const startMs = this.#clock.monotonicMs();
+      call.refuse(this.nextRefusal());
+      const usedMs = (this.#clock.monotonicMs() - startMs) / call.responsePart;
       this.#held.onRefused(session, usedMs, priority === 'urgent');
     };
     const start = (waitedMs: number): void => {
-      if (stream.closed || stream.destroyed) return;
-      if (waitedMs > 0 && timeoutMs <= MAX_TIMEOUT_DIGITS)
-        headers[TIMEOUT_HEADER] = `${Math.max(0, Math.floor(timeoutMs - waitedMs))}m`;
+      if (call.isClosed) return;
       const onEnd = limits?.start(flow, timeoutMs);
-      if (onEnd !== undefined) stream.on('close', () => onEnd(stream.sentTrailers?.['grpc-status'] === 0));
       this.#held.onStarted(waitedMs);
-      build(turns);
+      call.start(new CallTurns(this, flow, hasUrgentRequests), waitedMs, onEnd);
     };
-    this.#held.onArrived(stream.session!, priority === 'urgent');
-    const isStale = timeoutMs < Infinity && priority !== 'urgent' && this.#held.sendsBacklog(stream.session!);
+    this.#held.onArrived(session, priority === 'urgent');
+    const isStale = timeoutMs < Infinity && priority !== 'urgent' && this.#held.sendsBacklog(session);
     if (isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
     else this.admit(flow, priority, { timeoutMs, start, refuse });
   }
@@ -208,7 +191,7 @@ export class CallGate {
     else scheduler.enqueue(flow, priority, (waitedMs) => call.start(waitedMs));
   }
 
-  nextRefusal(): (typeof REFUSALS)[number] {
+  nextRefusal(): ThrottledError {
     return REFUSALS[this.#refusalCount++ % REFUSALS.length]!;
   }
 
@@ -217,9 +200,9 @@ export class CallGate {
    * sends the calls of many clients over one connection, so the headers that tell them apart select a lane.
    * The scheduler limits each owner's waiting calls, however many lanes its headers make up.
    */
-  #flowOf(connection: PeerConnection, headers: IncomingHttpHeaders): Flow {
-    let id = this.#connectionIds.get(connection);
-    if (id === undefined) this.#connectionIds.set(connection, (id = ++this.#connectionCount));
+  #flowOf({ connection, headers, isMultiplexed }: ArrivingCall): Flow {
+    // A lane may always run one call, so connections with one call each would escape the concurrency limit.
+    const id = isMultiplexed ? this.#idOf(connection) : connection.remoteAddress;
     const { authorization = '', [CLIENT_ID_HEADER]: clientId = '', 'x-forwarded-for': hosts = '' } = headers;
     return {
       owner: connection.owner ?? normalizeIpAddress(connection.remoteAddress),
@@ -229,14 +212,10 @@ export class CallGate {
           : id,
     };
   }
-}
 
-/** Returns the timeout of a call in ms, or Infinity. Removes a timeout that grpc-js would misread. */
-function takeTimeoutMs(headers: IncomingHttpHeaders): number {
-  const timeout = headers[TIMEOUT_HEADER];
-  if (typeof timeout !== 'string') return Infinity;
-  const timeoutMs = Number.parseInt(timeout, 10) * (TIMEOUT_UNIT_MS[timeout.slice(-1)] ?? NaN);
-  if (timeoutMs > MAX_TIMEOUT_MS) delete headers['grpc-timeout'];
-  // A call with a malformed timeout is rejected when it starts.
-  return timeoutMs >= 0 && timeoutMs <= MAX_TIMEOUT_MS ? timeoutMs : Infinity;
+  #idOf(connection: PeerConnection): number {
+    let id = this.#connectionIds.get(connection);
+    if (id === undefined) this.#connectionIds.set(connection, (id = ++this.#connectionCount));
+    return id;
+  }
 }

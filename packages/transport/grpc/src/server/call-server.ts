@@ -18,7 +18,8 @@ import type { PeerConnection } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { baseCallOf } from '../grpc-internals/server-call.ts';
 import { onServerSession, setHttp2Options, takeOverStreams } from '../grpc-internals/server-sessions.ts';
-import { CallGate, type CallScheduling } from './call-gate.ts';
+import { ArrivingGrpcCall } from './arriving-grpc-call.ts';
+import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
 import { ConnectionMemory } from './connection-memory.ts';
 import { HeldConnections } from './held-connections.ts';
 import {
@@ -172,11 +173,12 @@ export class CallServer {
         (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _: number, rawHeaders: string[]) => {
           const memory = accounts.openStream(stream, rawHeaders);
           if (memory === undefined) return;
-          gate.accept(stream, headers, connection, (turns) => {
+          const build = (turns: CallTurns): void => {
             if (!memory.payForCall()) return;
             countCall(stream);
             this.#startCall({ stream, headers, connection, turns, memory }, buildCall);
-          });
+          };
+          gate.accept(new ArrivingGrpcCall(stream, headers, connection, build));
         },
       );
     });

@@ -1,3 +1,4 @@
+export { ArrivingGrpcCall, refusalStatus } from './arriving-grpc-call.ts';
 export { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
 export * from './call-server.ts';
 export * from './cluster-service.ts';

@@ -25,6 +25,7 @@ import type { ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import type { BaseCall, CallStatus, RequestSource } from '../grpc-internals/server-call.ts';
 import { abortSession } from './abort-session.ts';
+import { refusalStatus } from './arriving-grpc-call.ts';
 import type { CallTurns } from './call-gate.ts';
 import type { CallMemory } from './connection-memory.ts';
 import type { PricedMethod } from './decode-limits.ts';
@@ -356,8 +357,8 @@ export class RequestReader implements RequestSource {
     // The messages of a stream are not refused. Its client waits in HTTP/2's flow control instead.
     if (!isSingle) turns.wait(priority, this.#onTurn);
     else
-      turns.admit(priority, this.#call.getDeadline() - Date.now(), this.#onTurn, (status) =>
-        this.#fail(status),
+      turns.admit(priority, this.#call.getDeadline() - Date.now(), this.#onTurn, (error) =>
+        this.#fail(refusalStatus(error)),
       );
     return false;
   }
