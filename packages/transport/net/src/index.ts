@@ -1,3 +1,4 @@
+export * from './security/browser-requests.ts';
 export * from './security/tls-material.ts';
 export * from './security/scram.ts';
 export {
