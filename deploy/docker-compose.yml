@@ -7,7 +7,7 @@
 #
 # Clients on this machine connect to 127.0.0.1:19290, 19390 or 19490, clients in the network `tidemark` to node1:9290. The two listeners
 # advertise different addresses, so that each client gets addresses that it can reach. Kafka clients connect to 127.0.0.1:9092 on this machine
-# and to node1:9092 in the network.
+# and to node1:9092 in the network. The client ports serve gRPC and HTTP: docs/guides/http.md.
 #
 #   --profile watch    Prometheus on 127.0.0.1:9090, Grafana on 127.0.0.1:3000
 #   --profile scale    a fourth node, which is only a broker
@@ -45,6 +45,10 @@ x-settings: &settings
   TIDEMARK_REMOTE_LOG_STORAGE_S3_ENDPOINT: http://store:8333
   TIDEMARK_REMOTE_LOG_STORAGE_S3_ACCESS_KEY_ID: &store-key tidemark
   TIDEMARK_REMOTE_LOG_STORAGE_S3_SECRET_ACCESS_KEY: &store-secret ${STORE_SECRET:-only-for-trials}
+  # The HTTP API on the client ports, and the web pages that may use it, such as HTTP_ORIGINS=http://localhost:5173. These two have the
+  # prefix KAFKA_ so that this file still works with an image of 0.1.0, which ignores such variables and refuses unknown TIDEMARK_ ones.
+  KAFKA_CLIENT_HTTP_ENABLE: ${HTTP_API:-true}
+  KAFKA_CLIENT_HTTP_ALLOWED_ORIGINS: ${HTTP_ORIGINS:-}
   # For commands run with `exec`.
   TIDEMARK_BROKERS: node1:9290,node2:9290,node3:9290
 

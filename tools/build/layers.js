@@ -197,6 +197,11 @@ export const layers = {
     ],
     libraries: [],
   },
+  http: {
+    kind: 'edge',
+    imports: ['core', 'config', 'messages', 'async', 'net', 'grpc'],
+    libraries: ['@bufbuild/protobuf', '@grpc/grpc-js'],
+  },
   client: {
     kind: 'edge',
     imports: [
@@ -250,6 +255,7 @@ export const layers = {
       'object-store',
       'grpc',
       'kafka',
+      'http',
       'client',
       'gateway',
       'console',
@@ -311,7 +317,7 @@ const folders = {
   transport: ['net', 'grpc'],
   client: ['client'],
   management: ['operations', 'console', 'console-ui', 'launcher'],
-  server: ['broker', 'kafka', 'gateway', 'object-store'],
+  server: ['broker', 'kafka', 'http', 'gateway', 'object-store'],
   cli: ['cli'],
   testing: ['testing'],
 };

@@ -5,13 +5,13 @@ import { expect } from 'chai';
 import { allowAuthenticated, type ApiCall, type Caller } from '@tidemark/api';
 import { NodeMemory, WorkScheduler } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
-import { clusterService, peerService, withDecodeLimits, type CallOptions } from '@tidemark/grpc';
+import { copied, clusterService, peerService, withDecodeLimits, type CallOptions } from '@tidemark/grpc';
 import { SimClock } from '@tidemark/simulation';
 import { RequestMetrics } from '../src/metrics/request-metrics.ts';
 import { ForwardedCalls, type ForwardedCallStream } from '../src/network/forwarded-calls.ts';
 import { PeerLinks, type PeerLinksOptions } from '../src/network/peer-links.ts';
 import { RemoteConnection } from '../src/network/remote-connection.ts';
-import { copied, type LocalNode } from '../src/network/served-call.ts';
+import type { LocalNode } from '../src/network/served-call.ts';
 
 const KIB = 1024;
 const ADDRESS = 'other:9093';

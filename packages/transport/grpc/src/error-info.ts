@@ -6,7 +6,8 @@ import protobuf from 'protobufjs/light.js';
 import { errorTable, type ErrorName } from '@tidemark/core';
 
 const TRAILER = 'grpc-status-details-bin';
-const TYPE_URL = 'type.googleapis.com/google.rpc.ErrorInfo';
+const TYPE_NAME = 'google.rpc.ErrorInfo';
+const TYPE_URL = `type.googleapis.com/${TYPE_NAME}`;
 const DOMAIN = 'tidemark';
 
 /** The value of a google.protobuf.Any is declared as an ErrorInfo here, which has the same encoding. */
@@ -25,6 +26,12 @@ const Status = protobuf.Type.fromJSON('Status', {
 interface Detail {
   readonly typeUrl: string;
   readonly value: { readonly reason: string; readonly domain: string } | null;
+}
+
+/** Returns the error's google.rpc.ErrorInfo, encoded, with the name of that type. */
+export function errorDetails(name: ErrorName): { readonly type: string; readonly value: Uint8Array } {
+  const type = Status.lookupType('ErrorInfo');
+  return { type: TYPE_NAME, value: type.encode({ reason: name, domain: DOMAIN }).finish() };
 }
 
 /** `code` and `message` must equal those of the call's status, because client libraries compare them. */

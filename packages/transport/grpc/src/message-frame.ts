@@ -40,3 +40,13 @@ function withPrefix({ buffer, byteOffset, length }: Uint8Array): Buffer {
   frame.writeUInt32BE(length - FRAME_PREFIX_BYTES, 1);
   return frame;
 }
+
+/**
+ * Copies a serialized message into a real Buffer. The handwritten serializers are typed as returning a
+ * Buffer, but return a list of parts whose bytes can only be read with `copy`.
+ */
+export function copied(message: CopiedMessage): Buffer {
+  const bytes = Buffer.allocUnsafe(message.byteLength);
+  message.copy(bytes, 0);
+  return bytes;
+}

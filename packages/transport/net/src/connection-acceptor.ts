@@ -35,6 +35,8 @@ export interface PeerConnection {
   readonly socket?: Socket;
   /** The owner of the latest call, which authentication sets. New calls wait in this owner's queue. */
   owner?: string;
+  /** True if the latest call was a request of the HTTP API. */
+  isHttp?: boolean;
 }
 
 export interface ConnectionAcceptorOptions {

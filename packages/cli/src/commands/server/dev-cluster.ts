@@ -32,6 +32,7 @@ export async function prepareDevSettings(data: string): Promise<Readonly<Record<
     throw new CommandFailure(`${(cause as Error).message}; use another --dir`, { cause });
   });
   return {
+    'client.http.enable': 'true',
     // Assigns partitions to the first member of a group without delay.
     'group.initial.rebalance.delay.ms': '0',
     // Topics are created automatically, as in Kafka, because many examples for Kafka clients rely on that.

@@ -1,9 +1,9 @@
-// The state that a broker keeps for one gRPC or Kafka client connection. The size of this state is bounded,
-// whatever the client sends.
+// The state that a broker keeps for one gRPC, HTTP or Kafka client connection. The size of this state is
+// bounded, whatever the client sends.
 
 /** The part of a connection that its protocol adapter provides. */
 export interface ConnectionEndpoint {
-  readonly protocol: 'grpc' | 'kafka';
+  readonly protocol: 'grpc' | 'http' | 'kafka';
   readonly listenerName: string;
   readonly host: string;
   readonly port: number;

@@ -11,6 +11,7 @@ import { securitySpecs } from '../security/security-configs.ts';
 import { consoleSpecs } from './console-configs.ts';
 import { groupSpecs } from './group-configs.ts';
 import { hostSpecs } from './host-configs.ts';
+import { httpSpecs } from './http-configs.ts';
 import { checkListeners } from './listeners.ts';
 import { objectStoreSpecs } from './object-store-configs.ts';
 import { clusterSpecs } from './quorum-configs.ts';
@@ -40,9 +41,10 @@ const nodeSpecs = {
   }),
   ...hostSpecs,
   ...consoleSpecs,
+  ...httpSpecs,
   listeners: list(['CLIENT://0.0.0.0:9290', 'PEER://0.0.0.0:9291', 'HTTP://0.0.0.0:9292'], {
     check: listenerCheck,
-    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, HTTP metrics and health checks, and CONSOLE the web console. A node in a cluster or with a console needs PEER. KAFKA and CONSOLE require the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
+    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC, and the HTTP API with `client.http.enable`), KAFKA clients that use the Kafka protocol, PEER other nodes, HTTP metrics and health checks, and CONSOLE the web console. A node in a cluster or with a console needs PEER. KAFKA and CONSOLE require the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
   }),
   'advertised.listeners': list([], {
     check: listenerCheck,

@@ -27,7 +27,7 @@ export class GrpcConnections {
     const known = this.#known.get(peer);
     if (known !== undefined || socket === undefined || socket.destroyed) return known;
     const connection = this.#connections.add({
-      protocol: 'grpc',
+      protocol: peer.isHttp === true ? 'http' : 'grpc',
       listenerName: this.#listenerName,
       host: normalizeIpAddress(remoteAddress),
       port: socket.remotePort ?? 0,

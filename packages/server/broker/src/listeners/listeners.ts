@@ -44,6 +44,7 @@ import { oldSpaceLimitBytes } from '../process/heap-limits.ts';
 import { openListenerTls } from '../security/listener-tls.ts';
 import { RejectionLog } from '../security/rejection-log.ts';
 import type { ReloadingTls } from '../security/reloading-tls.ts';
+import { httpApiOf } from './http-api.ts';
 import { HttpListener, type HttpListenerOptions } from './http-listener.ts';
 import { SocketListener } from './socket-listener.ts';
 
@@ -317,6 +318,7 @@ async function bindOne(
     return { ...unused, listener, port: await bindListener(listener, http), http };
   }
   const { config, clock, log } = options;
+  const api = kind === 'CLIENT' ? await httpApiOf(config, listener, log) : undefined;
   const tls = openListenerTls(config, {
     listener: listener.name,
     clock,
@@ -327,6 +329,7 @@ async function bindOne(
   const protocol = protocolOf(listener, options, received, fetchSessions, {
     tls: tls && tlsOptions(listener, tls, options),
     onNotAccepted,
+    api,
   });
   const server = (protocol.grpc ?? protocol.kafka ?? protocol.sockets)!;
   try {
@@ -349,7 +352,10 @@ function protocolOf(
   { config, scheduler }: ListenersOptions,
   received: ListenerMemoryPools,
   fetchSessions: FetchSessionCache,
-  accepting: Pick<ConnectionAcceptorOptions, 'tls' | 'onNotAccepted'>,
+  {
+    api,
+    ...accepting
+  }: Pick<ConnectionAcceptorOptions, 'tls' | 'onNotAccepted'> & { api: GrpcLimits['http'] },
 ): Partial<Pick<Bound, 'grpc' | 'kafka' | 'sockets'>> {
   if (kind === 'PEER') {
     // gRPC connections between nodes negotiate `h2` with ALPN. The connections that carry node-to-node
@@ -380,7 +386,7 @@ function protocolOf(
   }
   return {
     grpc: new GrpcListener(
-      { ...limits, scheduling: { scheduler, isUrgent } },
+      { ...limits, scheduling: { scheduler, isUrgent }, http: api },
       accepting.tls,
       received.CLIENT,
       accepting.onNotAccepted,

@@ -8,18 +8,11 @@ import { flowOf, isUrgent, type Caller } from '@tidemark/api';
 import { abortReason } from '@tidemark/async';
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { invariant } from '@tidemark/core';
-import { UndecodableRequest, type CallDefinition, type CallOptions } from '@tidemark/grpc';
+import { copied, UndecodableRequest, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import { serveStream } from '../grpc/serve-stream.ts';
 import type { ServedMethod } from '../grpc/services.ts';
 import { LocalStream, type LocalRoute } from './local-stream.ts';
-import {
-  clientError,
-  closedError,
-  copied,
-  DEFAULT_TIMEOUT_MS,
-  ServedCall,
-  type LocalNode,
-} from './served-call.ts';
+import { clientError, closedError, DEFAULT_TIMEOUT_MS, ServedCall, type LocalNode } from './served-call.ts';
 
 export class LocalConnection implements Connection {
   readonly address: string;

@@ -6,17 +6,16 @@
 import { flowOf, type Caller } from '@tidemark/api';
 import { abortReason } from '@tidemark/async';
 import type { CallStream, Connection } from '@tidemark/client/internal';
-import { clusterService, errorFromStatus, type CallDefinition, type CallOptions } from '@tidemark/grpc';
+import {
+  copied,
+  clusterService,
+  errorFromStatus,
+  type CallDefinition,
+  type CallOptions,
+} from '@tidemark/grpc';
 import { LocalConnection } from './local-connection.ts';
 import type { PeerLinks } from './peer-links.ts';
-import {
-  closedError,
-  copied,
-  DEFAULT_TIMEOUT_MS,
-  priorityOf,
-  timeoutError,
-  type LocalNode,
-} from './served-call.ts';
+import { closedError, DEFAULT_TIMEOUT_MS, priorityOf, timeoutError, type LocalNode } from './served-call.ts';
 
 export class RemoteConnection implements Connection {
   readonly address: string;

@@ -15,7 +15,7 @@ import {
 } from '@tidemark/api';
 import { MAX_URGENT_BYTES, type MemoryAccount, type Priority } from '@tidemark/async';
 import { TidemarkError, type Timer } from '@tidemark/core';
-import { errorFromStatus, UndecodableRequest } from '@tidemark/grpc';
+import { copied, errorFromStatus, UndecodableRequest } from '@tidemark/grpc';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { ServedMethod } from '../grpc/services.ts';
 import { chargeEncoding, errorToGrpcStatus, slicedEncoder } from '../grpc/unary-call.ts';
@@ -161,13 +161,3 @@ export const timeoutError = (address: string, path: string, timeoutMs: number): 
 
 export const closedError = (): TidemarkError =>
   new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');
-
-/**
- * Copies a serialized message into a real Buffer. The hand-written serializers are typed as returning a
- * Buffer, but return a list of parts whose bytes can only be read with `copy`.
- */
-export function copied(message: Buffer): Buffer {
-  const bytes = Buffer.allocUnsafe(message.byteLength);
-  message.copy(bytes, 0);
-  return bytes;
-}

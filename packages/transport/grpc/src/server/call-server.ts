@@ -18,10 +18,13 @@ import type { PeerConnection } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { baseCallOf } from '../grpc-internals/server-call.ts';
 import { onServerSession, setHttp2Options, takeOverStreams } from '../grpc-internals/server-sessions.ts';
+import { isPublicPath } from '../service-codecs.ts';
+import type { RegisteredMethod } from './adapted-call.ts';
 import { ArrivingGrpcCall } from './arriving-grpc-call.ts';
 import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
 import { ConnectionMemory } from './connection-memory.ts';
 import { HeldConnections } from './held-connections.ts';
+import type { HttpServer, SharedServing } from './http-server.ts';
 import {
   Http2UnaryCall,
   type AdmittedStream,
@@ -33,6 +36,7 @@ import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import type { ListenerMemory } from './listener-memory.ts';
 import { nodeEventLoop } from './node-event-loop.ts';
 import { poolResponses } from './pooled-responses.ts';
+import { ProtocolDetector } from './protocol-detector.ts';
 import { sanitizeHeaders } from './request-headers.ts';
 import { RequestReader, requestReading, takeOverReading, type ReadMethod } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';
@@ -57,6 +61,8 @@ export interface CallLimits extends KeepaliveLimits {
   readonly maxSessionMemoryMb: number;
   /** Without it, the server has a scheduler of its own, and no call is urgent. */
   readonly scheduling?: CallScheduling;
+  /** Creates the server for HTTP/1 connections, and for HTTP/2 streams that are not gRPC calls. */
+  readonly http?: ((shared: SharedServing) => HttpServer) | undefined;
 }
 
 /** Length of the HTTP/2 client preface: `PRI * HTTP/2.0`, empty lines and `SM`. */
@@ -82,6 +88,8 @@ export class CallServer {
   readonly #server: Server;
   readonly #held: HeldConnections;
   readonly #injector: ConnectionInjector;
+  readonly #detector: ProtocolDetector;
+  readonly #http: HttpServer | undefined;
   readonly #unaryMethods = new Map<string | undefined, UnaryMethod>();
   /** Belongs to the session that Node is creating. */
   #accepting: PeerConnection | undefined;
@@ -95,11 +103,14 @@ export class CallServer {
     const reading = requestReading(memory, limits);
     // grpc-js tells an interceptor only some properties of a method.
     const streamMethods = new Map<string, ReadMethod>();
+    const methods = new Map<string, RegisteredMethod>();
     for (const [service, handlers] of services) {
       for (const [name, definition] of Object.entries(service)) {
         const handler = (handlers[name] ?? handlers[definition.originalName ?? '']) as
           | UnaryHandler
           | undefined;
+        if (handler !== undefined && isPublicPath(definition.path))
+          methods.set(definition.path, { definition, handler });
         // grpc-js also rejects the calls of a method without a handler.
         if (definition.requestStream || definition.responseStream || handler === undefined)
           streamMethods.set(definition.path, { definition, reading });
@@ -127,10 +138,11 @@ export class CallServer {
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     setHttp2Options(this.#server, { ...RESET_LIMITS, maxSessionInvalidFrames: MAX_INVALID_FRAMES });
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
-    this.#gateCalls(
-      memory,
-      services.map(([definition]) => definition),
-    );
+    const definitions = services.map(([definition]) => definition);
+    const gate = new CallGate(limits.scheduling ?? ownScheduling(), definitions, this.#held);
+    this.#http = limits.http?.({ gate, memory: memory.node, limits, methods });
+    this.#detector = new ProtocolDetector(memory.node, limits.beginTimeoutMs);
+    this.#gateCalls(memory, gate);
     onServerSession(this.#server, (session) =>
       reading.windows.set(session, openSessionWindow(memory.windows, session)),
     );
@@ -139,10 +151,13 @@ export class CallServer {
 
   /** Serves the calls of a connection. TLS must already be established. */
   accept(socket: Socket, connection: PeerConnection): void {
-    this.#expectPreface(socket);
-    this.#accepting = connection;
-    this.#injector.injectConnection(socket);
-    this.#accepting = undefined;
+    const http = this.#http;
+    if (http === undefined) this.#acceptHttp2(socket, connection);
+    else {
+      this.#detector.detect(socket, connection, (isHttp1) =>
+        isHttp1 ? http.accept(socket, connection) : this.#acceptHttp2(socket, connection),
+      );
+    }
   }
 
   /**
@@ -150,19 +165,27 @@ export class CallServer {
    * session has not started.
    */
   drain(graceMs: number): void {
+    this.#detector.closeWaiting();
+    this.#http?.drain();
     this.#injector.drain(graceMs);
   }
 
   /** Closes everything at once. */
   close(): void {
     this.#held.close();
+    this.#http?.close();
     this.#injector.destroy();
     this.#server.forceShutdown();
   }
 
-  #gateCalls({ node }: ListenerMemory, services: readonly ServiceDefinition[]): void {
-    const { scheduling = ownScheduling() } = this.#limits;
-    const gate = new CallGate(scheduling, services, this.#held);
+  #acceptHttp2(socket: Socket, connection: PeerConnection): void {
+    this.#expectPreface(socket);
+    this.#accepting = connection;
+    this.#injector.injectConnection(socket);
+    this.#accepting = undefined;
+  }
+
+  #gateCalls({ node }: ListenerMemory, gate: CallGate): void {
     const buildCall = takeOverStreams(this.#server);
     onServerSession(this.#server, (session) => {
       const connection = this.#accepting!;
@@ -173,6 +196,11 @@ export class CallServer {
         (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _: number, rawHeaders: string[]) => {
           const memory = accounts.openStream(stream, rawHeaders);
           if (memory === undefined) return;
+          if (this.#http !== undefined && !isGrpc(headers)) {
+            countCall(stream);
+            this.#http.serveStream(stream, headers, connection, memory);
+            return;
+          }
           const build = (turns: CallTurns): void => {
             if (!memory.payForCall()) return;
             countCall(stream);
@@ -189,8 +217,7 @@ export class CallServer {
     sanitizeHeaders(headers);
     const unary = this.#unaryMethods.get(headers[':path']);
     // grpc-js rejects other content types before it builds a call.
-    if (unary !== undefined && headers['content-type']?.startsWith('application/grpc') === true)
-      Http2UnaryCall.serve(unary, admitted);
+    if (unary !== undefined && isGrpc(headers)) Http2UnaryCall.serve(unary, admitted);
     else {
       this.#building = admitted;
       buildCall(stream, headers);
@@ -207,6 +234,9 @@ export class CallServer {
     socket.once('close', () => clearTimeout(deadline));
   }
 }
+
+const isGrpc = (headers: IncomingHttpHeaders): boolean =>
+  headers['content-type']?.startsWith('application/grpc') === true;
 
 const ownScheduling = (): CallScheduling => ({
   scheduler: new WorkScheduler(nodeClock, nodeEventLoop),

@@ -27,12 +27,32 @@ const HEADER_BYTES = 128;
 /** A connection is closed if it has more open streams for which the node had no memory at all. */
 const MAX_UNPAID_STREAMS = 8;
 /** How long the client of an ended call has to receive its status, before the stream is reset. */
-const STATUS_MS = 200;
+export const STATUS_MS = 200;
 
 /** The events of a stream whose listeners refer to its call. None of them follows `close`. */
 const CALL_EVENTS = ['data', 'end', 'wantTrailers', 'close'];
 
 const ignore = (): void => undefined;
+
+/** Charges the fixed price of a connection. Ends the account and returns false if that fails. */
+export const chargeConnection = (
+  account: MemoryAccount,
+  reservedPart: number = RESERVED_PARTS.connection,
+): boolean => demandOrEnd(account, CONNECTION_BYTES, NATIVE_BYTES.session, reservedPart);
+
+/** The heap of a request's stream with its headers, whose names and values alternate in `rawHeaders`. */
+export function streamBytes(rawHeaders: readonly string[]): number {
+  let bytes = STREAM_BYTES;
+  for (const text of rawHeaders) bytes += HEADER_BYTES / 2 + 2 * text.length;
+  return bytes;
+}
+
+/** Charges the price of a call before it is built. Returns the error for its refusal if that fails. */
+export function chargeCall(account: MemoryAccount): TidemarkError | undefined {
+  const heapBytes = CALL_BYTES + SMALL_MESSAGE.heapBytes;
+  if (account.demand(heapBytes, SMALL_MESSAGE.bufferBytes, RESERVED_PARTS.call)) return undefined;
+  return account.shortageError(heapBytes, SMALL_MESSAGE.bufferBytes);
+}
 
 export class ConnectionMemory {
   readonly #account: MemoryAccount;
@@ -54,12 +74,7 @@ export class ConnectionMemory {
     const address = normalizeIpAddress(connection.remoteAddress);
     this.#account = node.open(address, { end: isShared ? undefined : () => this.#abort() });
     session.once('close', () => this.#account.close());
-    demandOrEnd(
-      this.#account,
-      CONNECTION_BYTES,
-      NATIVE_BYTES.session,
-      isShared ? 0 : RESERVED_PARTS.connection,
-    );
+    chargeConnection(this.#account, isShared ? 0 : RESERVED_PARTS.connection);
     this.#tls = TlsMemory.charge(connection.socket, this.#account);
   }
 
@@ -71,7 +86,7 @@ export class ConnectionMemory {
       this.#account.assignTo(owner);
     }
     const call = new CallMemory(this.#account, stream);
-    const bytes = STREAM_BYTES + headerBytes(rawHeaders);
+    const bytes = streamBytes(rawHeaders);
     if (call.account.demand(bytes, NATIVE_BYTES.stream, RESERVED_PARTS.refusal)) {
       this.#tls?.limitWrites(stream);
       return call;
@@ -111,10 +126,9 @@ export class CallMemory {
   /** Charges the price of a call before it is built. Returns false if the stream has been refused instead. */
   payForCall(): boolean {
     if (this.account.isClosed) return false;
-    const heapBytes = CALL_BYTES + SMALL_MESSAGE.heapBytes;
-    if (this.account.demand(heapBytes, SMALL_MESSAGE.bufferBytes, RESERVED_PARTS.call)) return true;
-    this.#refuse(this.account.shortageError(heapBytes, SMALL_MESSAGE.bufferBytes));
-    return false;
+    const shortage = chargeCall(this.account);
+    if (shortage !== undefined) this.#refuse(shortage);
+    return shortage === undefined;
   }
 
   /** Ends the call for lack of memory. A client that does not read cannot keep its stream open. */
@@ -143,11 +157,4 @@ export class CallMemory {
     if (stream !== undefined && !stream.closed && !stream.destroyed && !stream.headersSent)
       stream.respond(trailersOnly(errorStatus(error)), { endStream: true });
   }
-}
-
-/** Names and values alternate in `rawHeaders`. */
-function headerBytes(rawHeaders: readonly string[]): number {
-  let bytes = 0;
-  for (const text of rawHeaders) bytes += HEADER_BYTES / 2 + 2 * text.length;
-  return bytes;
 }

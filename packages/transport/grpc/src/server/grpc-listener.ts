@@ -52,7 +52,8 @@ export class GrpcListener {
   ) {
     this.#limits = limits;
     this.#memory = memory;
-    this.#acceptor = new ConnectionAcceptor({ limits, tls, alpn: ['h2'], onNotAccepted });
+    const alpn = limits.http === undefined ? ['h2'] : ['h2', 'http/1.1'];
+    this.#acceptor = new ConnectionAcceptor({ limits, tls, alpn, onNotAccepted });
   }
 
   /** Uses these certificates and trusted authorities for new connections. */

@@ -75,14 +75,23 @@ export function grpcStatus(thrown: unknown): StatusObject | undefined {
   return thrown instanceof TidemarkError ? errorStatus(thrown) : undefined;
 }
 
+/** Returns the gRPC status code of an error. */
+export const statusCodeOf = ({ error, retriable }: TidemarkError): status =>
+  CODES.get(error) ?? (retriable ? status.UNAVAILABLE : status.FAILED_PRECONDITION);
+
+export interface ErrorStatus extends StatusObject {
+  /** The error is not sent. It is for the protocols that share gRPC's handlers. */
+  readonly cause: TidemarkError;
+}
+
 /** The status has the name of the error at the start of its message, and in a google.rpc.ErrorInfo. */
-export function errorStatus(thrown: TidemarkError): StatusObject {
-  const { error, message, retriable } = thrown;
-  const code = CODES.get(error) ?? (retriable ? status.UNAVAILABLE : status.FAILED_PRECONDITION);
+export function errorStatus(thrown: TidemarkError): ErrorStatus {
+  const { error, message } = thrown;
+  const code = statusCodeOf(thrown);
   const details = shorten(message);
   const metadata = errorTrailers(code, details, error);
   if (thrown instanceof ThrottledError) metadata.set('grpc-retry-pushback-ms', `${thrown.pushbackMs}`);
-  return { code, details, metadata };
+  return { code, details, metadata, cause: thrown };
 }
 
 export const RESPONSE_HEADERS = { ':status': 200, 'content-type': 'application/grpc+proto' };

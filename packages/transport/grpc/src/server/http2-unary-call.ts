@@ -58,7 +58,7 @@ const OK: CallStatus = { code: status.OK, details: '' };
 const OK_TRAILERS = { 'grpc-status': status.OK };
 const TIMEOUT = /(\d{1,8})\s*([HMSmun])/;
 
-class HeaderMetadata implements CallMetadata {
+export class HeaderMetadata implements CallMetadata {
   readonly #headers: IncomingHttpHeaders;
 
   constructor(headers: IncomingHttpHeaders) {

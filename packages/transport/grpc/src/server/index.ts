@@ -1,5 +1,15 @@
 export { ArrivingGrpcCall, refusalStatus } from './arriving-grpc-call.ts';
-export { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
+export { AdaptedCall, type AdaptedRequest, type RegisteredMethod } from './adapted-call.ts';
+export { CallGate, type ArrivingCall, type CallScheduling, type CallTurns } from './call-gate.ts';
+export {
+  chargeCall,
+  chargeConnection,
+  STATUS_MS,
+  streamBytes,
+  type CallMemory,
+} from './connection-memory.ts';
+export * from './http-server.ts';
+export { inflateMessage } from './inflate-message.ts';
 export * from './call-server.ts';
 export * from './cluster-service.ts';
 export * from './grpc-status.ts';

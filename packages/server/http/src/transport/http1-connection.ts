@@ -1,0 +1,219 @@
+// An HTTP/1 connection and its exchanges. Contract: one request runs at a time, in the order of arrival, and
+// every request is charged from the moment at which Node has parsed its headers.
+
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
+import { demandOrEnd, RESERVED_PARTS, type MemoryAccount, type NodeMemory } from '@tidemark/async';
+import type { TidemarkError } from '@tidemark/core';
+import { chargeConnection, STATUS_MS, streamBytes, type HeldSession } from '@tidemark/grpc';
+import { normalizeIpAddress, TlsMemory, type PeerConnection } from '@tidemark/net';
+import type { Exchange, ExchangeListener } from './exchange.ts';
+
+/** A connection is closed if its client sends more requests ahead of their responses. */
+export const MAX_PIPELINED = 16;
+
+export class Http1Connection implements HeldSession {
+  readonly socket: Socket;
+  readonly peer: PeerConnection;
+  /** The open exchanges, oldest first. */
+  readonly #exchanges: Http1Exchange[] = [];
+  readonly #account: MemoryAccount;
+  readonly #lingerMs: number;
+  #linger: NodeJS.Timeout | undefined;
+  #hasOwner = false;
+  #isHeld = false;
+  #isDraining = false;
+
+  /**
+   * Closes the socket if the node has no memory for it. A client that is still sending a request `lingerMs`
+   * after its response loses the connection.
+   */
+  constructor(memory: NodeMemory, socket: Socket, peer: PeerConnection, lingerMs: number) {
+    this.socket = socket;
+    this.peer = peer;
+    this.#lingerMs = lingerMs;
+    this.#account = memory.open(normalizeIpAddress(peer.remoteAddress), { end: () => this.abort() });
+    socket.once('close', () => this.#close());
+    if (chargeConnection(this.#account)) TlsMemory.charge(socket, this.#account)?.limitWrites(socket);
+  }
+
+  get destroyed(): boolean {
+    return this.socket.destroyed;
+  }
+
+  /** True if the next response is the last one. */
+  get isDraining(): boolean {
+    return this.#isDraining;
+  }
+
+  /** True if the connection waits only for its client, to send a request or to read a response. */
+  get waitsForClient(): boolean {
+    return this.#exchanges.length === 0 || this.socket.writableLength > 0;
+  }
+
+  /**
+   * True if an error in what the client is sending may get a response. Otherwise the client would take that
+   * for the outcome of an earlier request, which may have been stored.
+   */
+  get mayReject(): boolean {
+    return this.socket.writable && this.#exchanges.every((each) => each.isArriving);
+  }
+
+  /** The gate holds a connection by allowing it no streams. */
+  settings({ maxConcurrentStreams }: { readonly maxConcurrentStreams: number }): void {
+    this.#isHeld = maxConcurrentStreams === 0;
+    this.advance();
+  }
+
+  /** Returns undefined if the connection was closed instead. */
+  open(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): Exchange | undefined {
+    if (this.#exchanges.length >= MAX_PIPELINED) this.abort();
+    if (this.destroyed) return undefined;
+    if (!this.#hasOwner && this.peer.owner !== undefined) {
+      this.#hasOwner = true;
+      this.#account.assignTo(this.peer.owner);
+    }
+    const exchange = new Http1Exchange(this, this.#account, request, response, expectsContinue);
+    this.#exchanges.push(exchange);
+    response.on('close', () => this.#remove(exchange, request));
+    const isPaid = demandOrEnd(exchange.memory, streamBytes(request.rawHeaders), 0, RESERVED_PARTS.refusal);
+    return isPaid ? exchange : undefined;
+  }
+
+  /** Starts the oldest request, if it is ready. */
+  advance(): void {
+    if (!this.#isHeld && this.socket.writable) this.#exchanges[0]?.startIfReady();
+  }
+
+  drain(): void {
+    this.#isDraining = true;
+    if (this.#exchanges.length === 0) this.socket.destroySoon();
+  }
+
+  abort(): void {
+    this.socket.destroy();
+    this.#account.close();
+  }
+
+  #remove(exchange: Http1Exchange, request: IncomingMessage): void {
+    const at = this.#exchanges.indexOf(exchange);
+    if (at < 0) return;
+    this.#exchanges.splice(at, 1);
+    exchange.close();
+    // Node discards the rest of the request. Closing at once could reset the response before it is read.
+    if (!request.complete) {
+      clearTimeout(this.#linger);
+      this.#linger = setTimeout(() => request.complete || this.abort(), this.#lingerMs).unref();
+    }
+    if (this.#isDraining) this.socket.destroySoon();
+    else this.advance();
+  }
+
+  /** Node does not close a response that is queued behind another one. */
+  #close(): void {
+    for (const exchange of this.#exchanges.splice(0)) exchange.close();
+    clearTimeout(this.#linger);
+    this.#account.close();
+  }
+}
+
+class Http1Exchange implements Exchange {
+  readonly method;
+  readonly target;
+  readonly host;
+  readonly headers;
+  readonly connection;
+  readonly session;
+  readonly memory;
+  readonly isMultiplexed = false;
+  /** A response is written to the socket at once. */
+  readonly responsePart = 1 / 2;
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  readonly #expectsContinue: boolean;
+  #listener: ExchangeListener | undefined;
+  #start: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(
+    session: Http1Connection,
+    account: MemoryAccount,
+    request: IncomingMessage,
+    response: ServerResponse,
+    expectsContinue: boolean,
+  ) {
+    this.method = request.method!;
+    this.target = request.url!;
+    this.host = request.headers.host;
+    this.headers = request.headers;
+    this.connection = session.peer;
+    this.session = session;
+    this.memory = account.open({ end: (error) => this.#endForMemory(error) });
+    this.#request = request;
+    this.#response = response;
+    this.#expectsContinue = expectsContinue;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed || this.session.destroyed;
+  }
+
+  /** True if the request is incomplete, so that it has not started, and has no response yet. */
+  get isArriving(): boolean {
+    return !this.#request.complete && !this.#response.headersSent;
+  }
+
+  listen(listener: ExchangeListener): void {
+    this.#listener = listener;
+  }
+
+  openBody(): Readable {
+    if (this.#expectsContinue) this.#response.writeContinue();
+    return this.#request;
+  }
+
+  whenNext(start: () => void): void {
+    this.#start = start;
+    this.session.advance();
+  }
+
+  startIfReady(): void {
+    const start = this.#start;
+    this.#start = undefined;
+    start?.();
+  }
+
+  writeHead(status: number, headers: OutgoingHttpHeaders): void {
+    if (this.session.isDraining) this.#response.shouldKeepAlive = false;
+    this.#response.writeHead(status, headers);
+  }
+
+  write(bytes: Buffer, written: () => void): void {
+    this.#response.write(bytes, (error) => error || written());
+  }
+
+  end(bytes?: Buffer): void {
+    this.#response.end(bytes);
+  }
+
+  abort(): void {
+    this.session.abort();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#listener?.onClose();
+    this.memory.close();
+    // The account can outlive the exchange in a discarded table of its parent, and would keep the call alive.
+    this.#listener = this.#start = undefined;
+  }
+
+  /** A client that does not read its response cannot keep the connection. */
+  #endForMemory(error: TidemarkError): void {
+    if (this.#listener === undefined) this.abort();
+    else this.#listener.onShortage(error);
+    this.memory.close();
+    setTimeout(() => this.#isClosed || this.abort(), STATUS_MS).unref();
+  }
+}
