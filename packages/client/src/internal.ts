@@ -9,6 +9,7 @@ export {
   cronPage,
   keepResultsAsBytes,
   declareQueue,
+  originOf,
   processRemotely,
   toRemoteAttempt,
   toResumable,
@@ -39,6 +40,7 @@ export { GUARDED_RECORDS, MAX_RETRY_DELAY_MS, RetryState } from './group/retry-s
 export { fixedSubscription } from './group/subscription.ts';
 export { fencedAddresses } from './metadata/broker-addresses.ts';
 export { wireIsolationLevel, wireTimestamp, type LookupSpec } from './metadata/offset-lookup.ts';
+export { clockOf } from './settings/client-settings.ts';
 export { consumerSettings } from './settings/consumer-settings.ts';
 export { requiredInSyncReplicas } from './admin/partition-status.ts';
 export { ownHeaders } from './connect/record-options.ts';

@@ -1,4 +1,5 @@
-// The methods of `Queue` that the gateway needs, and that its published types leave out.
+// The methods of `Queue` that the gateway and the command need, and that its published types leave out.
+import type { JobOrigin } from '@tidemark/record';
 import type { ChildJob } from '../jobs/flow-types.ts';
 import type { ResultDecoder } from '../jobs/flows.ts';
 import type { JobEvent } from '../jobs/job-events.ts';
@@ -71,6 +72,9 @@ export const toResumable = (
   startedAtMs: number,
   maxProcessingMs: number,
 ): ResumableJob => job.toResumable(startedAtMs, maxProcessingMs);
+
+/** The position of the job's record. It is the same in all attempts, and no other job ever has it. */
+export const originOf = (job: QueueJob<unknown>): JobOrigin => job.origin;
 
 /** Creates the queue unless it exists, or this client has declared it before. */
 export const declareQueue = <T>(queue: Queue<T>): Promise<unknown> => queue.declare();

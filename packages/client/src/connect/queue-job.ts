@@ -1,5 +1,5 @@
 // The argument of the handler in `Queue.process`.
-import { jobIdOf, type JobOptions } from '@tidemark/record';
+import { jobIdOf, type JobOptions, type JobOrigin } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { ChildJob } from '../jobs/flow-types.ts';
 import type { FlowCalls } from '../jobs/flows.ts';
@@ -70,6 +70,12 @@ export class QueueJob<T> {
     this.writer = writer;
     this.#queue = queue;
     this.#job = job;
+  }
+
+  /** @internal */
+  get origin(): JobOrigin {
+    const { partition, offset, leaderEpoch } = this.record;
+    return { topicId: this.#job.locked.topicId, partition, offset, leaderEpoch };
   }
 
   /** @internal */
