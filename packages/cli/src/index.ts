@@ -5,6 +5,8 @@ export * from './commands/cluster/cluster-view.ts';
 export * from './commands/completion/complete.ts';
 export * from './commands/partition/partition-view.ts';
 export * from './commands/cluster/quorum-view.ts';
+export * from './commands/push/circuit-breaker.ts';
+export * from './commands/push/verdict.ts';
 export * from './exit.ts';
 export * from './format/byte-sink.ts';
 export * from './format/input-format.ts';

@@ -82,6 +82,7 @@ describe('command line', () => {
       [['topic', 'list', '--timeout', '7days'], /--timeout: unknown unit in "7days"; use e\.g\. 7d/],
       [['quorum', 'remove-voter'], /missing required argument 'voter'/],
       [['quorum', 'add-voter', '--node', 'four'], /--node must be a whole number/],
+      [['queue', 'push', 'x', 'http://a'], /required option '--secret-file <file>' not specified/],
       [['group', 'describe'], /missing required argument 'group'/],
       [['group', 'list', '--state', 'Idle'], /Allowed choices are Empty, PreparingRebalance/],
       [['top', 'brokers'], /Allowed choices are topics, partitions, producers, consumers/],

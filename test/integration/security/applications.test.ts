@@ -18,6 +18,7 @@ import { buildProgram, hasClientTools } from '../../clients/toolchains.ts';
 import { until } from '../../eventually.ts';
 import { needs } from '../../requirements.ts';
 import { Authority } from '../certificates.ts';
+import { newSecret, RunningPush, startReceiver } from '../push/push-fixture.ts';
 import { Member } from '../protocols/record-client.ts';
 import { runInProcess } from '../start-server.ts';
 
@@ -115,6 +116,50 @@ describe('app create @extended', () => {
       ['a job', 'a record', 'from Go'].every((text) => python.lines.join().includes(text)),
     );
     expect(await python.end('SIGTERM'), python.stderr).to.equal(0);
+  });
+
+  it('allows queue push with --work, which exits if a permission or the login is wrong', async () => {
+    const [adder, worker] = [
+      await create('hook-adder --add-jobs hooks'),
+      await create('pusher --work hooks'),
+    ];
+    const receiver = await startReceiver(({ response }) => response.end('"sent"'));
+    cleanUp.push(() => receiver.close());
+    const key = join(folder, 'webhook-key');
+    writeFileSync(key, newSecret());
+    const push = ({ brokers, config }: Access): RunningPush => {
+      const settings = Object.entries(config).flatMap((setting) => ['-X', setting.join('=')]);
+      const running = new RunningPush([
+        'hooks',
+        receiver.url,
+        '--secret-file',
+        key,
+        '--brokers',
+        brokers.join(),
+        ...settings,
+      ]);
+      cleanUp.push(() => running.stop());
+      return running;
+    };
+    const expectRefusal = async (access: Access, text: RegExp): Promise<void> => {
+      const refused = push(access);
+      expect(await refused.exitCode, refused.stderr).to.equal(1);
+      expect(refused.stderr).to.match(text);
+    };
+    await expectRefusal(adder, /next: .*tidemark acl add/);
+    await run('acl add --allow User:hook-adder --group hooks --operation read');
+    await expectRefusal(adder, /next: .*tidemark acl add .*--topic/);
+    await expectRefusal(
+      { ...worker, config: { ...worker.config, 'sasl.password': 'wrong' } },
+      /check the login/,
+    );
+
+    const hooks = client(adder).queue('hooks');
+    const { id } = await hooks.add(1);
+    const running = push(worker);
+    expect(await hooks.wait(id)).to.equal('sent');
+    expect(await running.stop()).to.equal(0);
+    expect(running.stderr).not.to.include('warning');
   });
 
   it('allows process() with retries and dead letters, and transactions', async () => {

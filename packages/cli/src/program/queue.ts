@@ -128,7 +128,39 @@ export function declareQueueCommands(host: ProgramHost, program: Command): void 
     async () => (await loadClose()).discardDeadJobs,
   );
   declareResultCommands(host, queues);
+  declarePushCommand(host, queues);
   declareBindingCommands(host, queues, 'queue');
+}
+
+function declarePushCommand(host: ProgramHost, queues: Command): void {
+  setLazyAction(
+    host,
+    withClusterOptions(queues.command('push'), ['table', 'json', 'jsonl'])
+      .description('Run a worker that posts each job to a URL, as a signed webhook')
+      .addArgument(queue())
+      .argument('<url>', 'http or https URL of the receiver')
+      .requiredOption('--secret-file <file>', 'sign with each secret in this file, one whsec_... per line')
+      .option('--header-file <file>', 'also send the headers in this file, one "Name: value" per line')
+      .option('--receiver-ca <file>', 'trust only the certificate authorities in this PEM file for the URL')
+      .option('--concurrency <count>', 'how many posts run at once', countArgument('--concurrency', 1), 10)
+      .option(
+        '--post-timeout <duration>',
+        'limit for one post, unless the job has its own timeout (default: 30s)',
+        durationArgument('--post-timeout'),
+      )
+      .option(
+        '--max-pause <duration>',
+        'longest pause between posts while the receiver is failing (default: 10s)',
+        durationArgument('--max-pause'),
+      )
+      .addHelpText(
+        'after',
+        `
+A 2xx response completes the job, and its JSON body is the result. 429 postpones the job, and 410 ends the command. Any other response fails the attempt.
+Jobs use no attempts while the receiver cannot be reached. All rules are in docs/guides/webhooks.md.`,
+      ),
+    async () => (await import('../commands/push/push.ts')).pushJobs,
+  );
 }
 
 function declareResultCommands(host: ProgramHost, queues: Command): void {
