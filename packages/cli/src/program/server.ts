@@ -50,6 +50,11 @@ A broker uses one core. --set host.brokers=0 runs one broker for each core.`,
       '--kafka-port <number>',
       'port for Kafka clients, plus ten for each further server (default: 9092, or a free port if it is in use)',
       countArgument('--kafka-port'),
+    )
+    .option(
+      '--allow-origin <origin>',
+      'let the web pages of this origin use the HTTP API, such as http://localhost:5173; repeat for more',
+      collectRepeatedOption,
     );
   setLazyAction(host, dev, async () => (await import('../commands/server/dev.ts')).runDev);
 }

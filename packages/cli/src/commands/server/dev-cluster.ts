@@ -26,13 +26,17 @@ const RESTART_MS = 2_000;
  * Creates the folder of the object store, and returns the settings for all development servers. `data` is an
  * absolute path.
  */
-export async function prepareDevSettings(data: string): Promise<Readonly<Record<string, string>>> {
+export async function prepareDevSettings(
+  data: string,
+  origins: readonly string[],
+): Promise<Readonly<Record<string, string>>> {
   const objects = join(data, 'objects');
   await mkdir(objects, { recursive: true }).catch((cause: unknown) => {
     throw new CommandFailure(`${(cause as Error).message}; use another --dir`, { cause });
   });
   return {
     'client.http.enable': 'true',
+    'client.http.allowed.origins': origins.join(),
     // Assigns partitions to the first member of a group without delay.
     'group.initial.rebalance.delay.ms': '0',
     // Topics are created automatically, as in Kafka, because many examples for Kafka clients rely on that.
@@ -85,6 +89,8 @@ export interface DevClusterOptions {
   /** Absolute path of the folder with the data of all servers. */
   readonly data: string;
   readonly isKept: boolean;
+  /** The origins whose web pages may use the HTTP API. */
+  readonly origins: readonly string[];
 }
 
 /** Runs until the command is interrupted. */
@@ -131,7 +137,13 @@ function keep({ io }: CommandContext, node: LocalNode, stopped: Promise<'aborted
   });
 }
 
-async function createCluster({ brokers, port, kafkaPorts, data }: DevClusterOptions): Promise<LocalCluster> {
+async function createCluster({
+  brokers,
+  port,
+  kafkaPorts,
+  data,
+  origins,
+}: DevClusterOptions): Promise<LocalCluster> {
   // Uses up to three voters, and always an odd number. More voters would only slow down commits.
   const voterCount = Math.min(3, brokers % 2 === 0 ? brokers - 1 : brokers);
   const nodes = kafkaPorts.map(async (KAFKA, at): Promise<NodeSpec> => {
@@ -159,7 +171,7 @@ async function createCluster({ brokers, port, kafkaPorts, data }: DevClusterOpti
     nodes: await Promise.all(nodes),
     directory: data,
     listeners: ['CLIENT', 'PEER', 'HTTP', 'KAFKA', 'CONSOLE'],
-    settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...(await prepareDevSettings(data)) },
+    settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...(await prepareDevSettings(data, origins)) },
     environment: process.env,
     stderr: 'inherit',
   });

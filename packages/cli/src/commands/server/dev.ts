@@ -18,6 +18,7 @@ import {
 } from './dev-cluster.ts';
 
 interface DevOptions {
+  readonly allowOrigin?: readonly string[];
   readonly brokers: string;
   readonly dir?: string;
   readonly port: number;
@@ -45,7 +46,7 @@ function greeting(
   return `Tidemark is running.
 
   console   http://${web}/
-  clients   ${address}
+  clients   ${address}  (gRPC and HTTP)
   kafka     ${kafka}${isMoved ? `  (port ${KAFKA_PORT} is in use)` : ''}
   metrics   ${http === undefined ? '-' : `http://${http}/metrics`}
   data      ${data}${kept ? '' : '  (removed at the end; keep it with --dir)'}
@@ -63,7 +64,7 @@ Ctrl-C ends it.
 export async function runDev(
   context: CommandContext,
   _args: readonly string[],
-  { dir, port, kafkaPort, brokers }: DevOptions,
+  { dir, port, kafkaPort, brokers, allowOrigin: origins = [] }: DevOptions,
 ): Promise<number | undefined> {
   const count = parseCount(brokers, '--brokers', 1);
   if (count > MAX_NODES) throw usageFailure(`--brokers is at most ${MAX_NODES}`);
@@ -76,6 +77,7 @@ export async function runDev(
         port,
         kafkaPorts: [kafka, ...others],
         data,
+        origins,
         isKept: dir !== undefined,
       });
       return undefined;
@@ -88,7 +90,7 @@ export async function runDev(
       listeners: devListeners(port, kafka, await devConsolePort(port, [kafka])),
       'log.dirs': data,
       'logging.level': 'warn',
-      ...(await prepareDevSettings(data)),
+      ...(await prepareDevSettings(data, origins)),
     },
   });
   if (!resolved.ok) throw new CommandFailure(describeProblems(resolved.problems));
