@@ -30,6 +30,8 @@ const SHARED_SETTINGS = [
   'sasl.oauthbearer.sub.claim.name',
   'ssl.client.auth',
   'ssl.principal.mapping.rules',
+  'client.http.enable',
+  'client.http.allowed.origins',
   'auto.create.topics.enable',
   'delete.topic.enable',
   'num.partitions',
