@@ -37,7 +37,7 @@ format: node_modules/.package-lock.json ## Format all files, and wrap comments a
 	$(BIN)/oxfmt .
 	$(BIN)/oxlint -c tools/build/oxlint.comments.js --ignore-pattern '**/generated/**' --fix
 
-generate: node_modules/.package-lock.json ## Regenerate files from the protos, the package table and the settings
+generate: node_modules/.package-lock.json ## Regenerate files from the protos, the package table, the settings and the routes
 	node tools/build/sync-layers.js
 	node tools/build/sync-requests.js
 	node tools/build/sync-chart.js
@@ -47,6 +47,7 @@ generate: node_modules/.package-lock.json ## Regenerate files from the protos, t
 	$(TSC) -b --stopBuildOnErrors packages/foundation/config
 	node packages/foundation/config/generate-config-docs.js
 	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts
+	$(TSX) packages/server/http/test/openapi/generate.ts
 
 generate-clients: node_modules/.package-lock.json ## Regenerate the stubs of the libraries for Python and Go
 	clients/python/generate.sh
@@ -82,6 +83,7 @@ check-build:
 	node tools/build/bundle-console.js
 	node packages/foundation/config/generate-config-docs.js --check
 	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts --check
+	$(TSX) packages/server/http/test/openapi/generate.ts --check
 
 check-lint: check-build
 	$(BIN)/oxlint -c tools/build/oxlint.config.js --ignore-pattern '**/generated/**'

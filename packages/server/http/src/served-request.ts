@@ -21,7 +21,7 @@ export interface ServingContext extends SharedServing {
 }
 
 /** The time limit of a request without the header Connect-Timeout-Ms, unless it is a stream. */
-export const DEFAULT_TIMEOUT_MS = 30_000;
+const DEFAULT_TIMEOUT_MS = 30_000;
 const NO_BODY: BodyLimit = { maxBytes: 0, advice: 'this request takes its options from the URL' };
 
 function timeoutMsOf({ headers }: Exchange, kind: RequestKind, waitMs = 0): number {

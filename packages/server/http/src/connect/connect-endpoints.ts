@@ -16,13 +16,14 @@ const JSON_BODY: BodyLimit = {
 };
 
 /** Most nodes never get JSON, so they do not load the library that converts it. */
-let codec: Promise<typeof import('./json-codec.ts')> | undefined;
+const loadCodec = () => import('./json-codec.ts');
+let codec: ReturnType<typeof loadCodec> | undefined;
 
 const jsonPlan = (rpc: string): Plan => ({
   rpc,
   body: JSON_BODY,
   async run(calls, body) {
-    const { requestFromJson, responseToJson } = await (codec ??= import('./json-codec.ts'));
+    const { requestFromJson, responseToJson } = await (codec ??= loadCodec());
     const objects = await calls.chargeObjects(jsonHeapBytes(body));
     const request = requestFromJson(rpc, body);
     objects?.close();

@@ -27,4 +27,4 @@ export interface Route<P extends Parameters = Parameters> {
   plan(request: RouteRequest<P>): Plan;
 }
 
-export const defineRoute = <P extends Parameters>(route: Route<P>): Route => route as unknown as Route;
+export const defineRoute = <P extends Parameters>(route: Route<P>): Route => route;

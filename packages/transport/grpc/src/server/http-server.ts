@@ -7,7 +7,6 @@ import type { NodeMemory } from '@tidemark/async';
 import type { PeerConnection } from '@tidemark/net';
 import type { RegisteredMethod } from './adapted-call.ts';
 import type { CallGate } from './call-gate.ts';
-import type { CallLimits } from './call-server.ts';
 import type { CallMemory } from './connection-memory.ts';
 
 export interface HttpServer {
@@ -30,7 +29,12 @@ export interface HttpServer {
 export interface SharedServing {
   readonly gate: CallGate;
   readonly memory: NodeMemory;
-  readonly limits: CallLimits;
+  /** `CallLimits` describes these. */
+  readonly limits: {
+    readonly maxRequestBytes: number;
+    readonly beginTimeoutMs: number;
+    readonly maxIdleMs: number;
+  };
   /** The RPCs of `tidemark.v1` that this node serves, by `/package.Service/Method`. */
   readonly methods: ReadonlyMap<string, RegisteredMethod>;
 }
