@@ -1,4 +1,5 @@
-// A small client of the HTTP API for tests. Unlike fetch, it sends any header and speaks both versions of HTTP.
+// A small client of the HTTP API for tests. Unlike fetch, it sends any header and speaks both versions of
+// HTTP.
 import { once } from 'node:events';
 import { Agent, request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { connect, type ClientHttp2Session } from 'node:http2';
@@ -32,14 +33,34 @@ export interface OpenResponse {
   readonly body: Readable;
 }
 
-/** Tests read the fields that they expect. */
-// oxlint-disable-next-line no-explicit-any
-export type Json = any;
+/** The fields of all responses and events that tests read. A test knows which of them to expect. */
+export interface Json {
+  readonly [other: string]: unknown;
+  readonly code: string;
+  readonly name: string;
+  readonly message: string;
+  readonly next: string;
+  readonly details: readonly Json[];
+  readonly partition: number;
+  readonly offset: number;
+  readonly duplicate: boolean;
+  readonly key: string;
+  readonly value: string;
+  readonly headers: readonly Json[];
+  readonly records: readonly Json[];
+  readonly receipts: readonly { readonly error: Json }[];
+  readonly topics: readonly Json[];
+  readonly id: string;
+  readonly state: string;
+  readonly type: string;
+  readonly attempts: number;
+  readonly error: string;
+}
 
 export interface HttpResponse extends Omit<OpenResponse, 'body'> {
   readonly bytes: Buffer;
   readonly text: string;
-  /** It is undefined unless the response has that type. */
+  /** It is empty unless the response has that type. */
   readonly json: Json;
 }
 
@@ -82,7 +103,7 @@ export class HttpClient {
     const bytes = await buffer(body);
     const text = bytes.toString();
     const isJson = headers['content-type'] === 'application/json' && text !== '';
-    return { status, headers, bytes, text, json: isJson ? (JSON.parse(text) as Json) : undefined };
+    return { status, headers, bytes, text, json: JSON.parse(isJson ? text : '{}') as Json };
   }
 
   post(path: string, body: string | Uint8Array, headers: HttpRequest['headers'] = {}): Promise<HttpResponse> {

@@ -56,7 +56,7 @@ export const securitySpecs = {
   }),
   'trusted.proxies': list([], {
     own: true,
-    doc: 'The IP addresses or networks of proxies in front of the gRPC listeners, such as `10.0.0.5,10.0.1.0/24`. For their calls, the header `x-forwarded-for` gives the address of the client for ACLs and the limit on failed logins, and `x-forwarded-proto: https` allows a password on a SASL_PLAINTEXT listener. The proxies must set both headers.',
+    doc: 'The IP addresses or networks of proxies in front of the CLIENT listeners, such as `10.0.0.5,10.0.1.0/24`. For their calls, the header `x-forwarded-for` gives the address of the client for ACLs and the limit on failed logins, and `x-forwarded-proto: https` allows a password on a SASL_PLAINTEXT listener. The proxies must set both headers.',
   }),
   'authorizer.class.name': string('', {
     check: (value) =>
