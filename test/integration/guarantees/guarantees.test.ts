@@ -8,10 +8,12 @@ import { adminService } from '@tidemark/grpc';
 import { THIN_LIBRARIES } from '../../clients/libraries.ts';
 import { eventually, until } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
+import { HTTP_ENABLED } from '../http/http-client.ts';
 import { useLibraries } from '../libraries/each-library.ts';
 import { nextJob } from '../queues/queue-users.ts';
 import type { Defer, Driver } from './driver.ts';
 import { grpcDriver } from './grpc-driver.ts';
+import { httpDriver } from './http-driver.ts';
 import { kafkaDriver } from './kafka-driver.ts';
 import { libraryDriver } from './library-driver.ts';
 import { nodeDriver } from './node-driver.ts';
@@ -194,6 +196,7 @@ function barrier(count: number): Scene['together'] {
 
 const SETTINGS = {
   ...ONLY_KILLS_FAIL_OVER,
+  ...HTTP_ENABLED,
   'replica.lag.time.max.ms': '600000',
   'group.initial.rebalance.delay.ms': '0',
   'num.partitions': '1',
@@ -259,6 +262,7 @@ describe('the guarantees of the README', () => {
           node: nodeDriver(addresses, defer),
           'grpc-stream': grpcDriver(addresses, defer, 'stream'),
           'grpc-unary': grpcDriver(addresses, defer, 'unary'),
+          http: httpDriver(addresses, defer),
           kafka: kafkaDriver(
             ids.map((id) => cluster.node(id).server.listeners.KAFKA!),
             defer,

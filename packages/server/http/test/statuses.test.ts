@@ -1,0 +1,170 @@
+import { expect } from 'chai';
+import { errorTable, ThrottledError, TidemarkError, type ErrorName } from '@tidemark/core';
+import { directCallOf } from '@tidemark/grpc';
+import { until } from '../../../../test/eventually.ts';
+import {
+  HTTP_VERSIONS,
+  parseEvents,
+  type HttpClient,
+} from '../../../../test/integration/http/http-client.ts';
+import { RECORDS, TestListener, type TestListenerOptions } from './test-listener.ts';
+
+const PRODUCE = { topic: 'orders', records: [{ value: 'YQ==' }] };
+const TOKEN = Buffer.from('position');
+
+for (const version of HTTP_VERSIONS) {
+  describe(`the statuses of the HTTP API over ${version}`, () => {
+    let server: TestListener;
+    let client: HttpClient;
+
+    async function start(options?: TestListenerOptions): Promise<void> {
+      server = await TestListener.start(options);
+      client = server.client({ version });
+    }
+    afterEach(() => server.stop());
+
+    const failWith = (name: ErrorName) => {
+      server.onWrite = (write) => write.fail(new TidemarkError(name, 'the cause'));
+      return client.post(RECORDS, 'a');
+    };
+
+    it('are 5xx for every error after which a write may be stored', async () => {
+      await start();
+      const retriable = (Object.keys(errorTable) as ErrorName[]).filter((name) => errorTable[name].retriable);
+      const beforeAppend = /^(UNKNOWN_TOPIC|THROTTLING|RESOURCE_NOT_FOUND)/;
+      const lostTrack = [
+        'UNKNOWN_PRODUCER_ID',
+        'OUT_OF_ORDER_SEQUENCE_NUMBER',
+        'INVALID_PRODUCER_EPOCH',
+      ] as const;
+      for (const name of [...retriable.filter((each) => !beforeAppend.test(each)), ...lostTrack]) {
+        const { status, json } = await failWith(name);
+        expect(status, name).to.be.at.least(500);
+        expect(json).to.include({ name, message: 'the cause' });
+        expect(json.next).to.contain('Idempotency-Key');
+      }
+    });
+
+    it('are 4xx for a refusal', async () => {
+      await start();
+      const expected = {
+        INVALID_RECORD: 400,
+        POLICY_VIOLATION: 400,
+        SASL_AUTHENTICATION_FAILED: 401,
+        TOPIC_AUTHORIZATION_FAILED: 403,
+        UNKNOWN_TOPIC_OR_PARTITION: 404,
+        MESSAGE_TOO_LARGE: 413,
+        THROTTLING_QUOTA_EXCEEDED: 429,
+      };
+      for (const [name, status] of Object.entries(expected))
+        expect((await failWith(name as ErrorName)).status, name).to.equal(status);
+      server.onWrite = (write) => write.fail(new ThrottledError('wait', 2_001));
+      expect((await client.post(RECORDS, 'a')).headers['retry-after']).to.equal('3');
+    });
+
+    it("keep gRPC's code in a call of Connect", async () => {
+      await start();
+      const expected = {
+        MESSAGE_TOO_LARGE: [400, 'invalid_argument'],
+        OUT_OF_ORDER_SEQUENCE_NUMBER: [400, 'failed_precondition'],
+        PRODUCER_FENCED: [409, 'aborted'],
+        REQUEST_TIMED_OUT: [503, 'unavailable'],
+      };
+      for (const [name, outcome] of Object.entries(expected)) {
+        server.onWrite = (write) => write.fail(new TidemarkError(name as ErrorName, 'the cause'));
+        const { status, json } = await client.call('RecordService/ProduceRecords', PRODUCE);
+        expect([status, json.code]).to.deep.equal(outcome);
+        expect(json.message).to.equal(`${name}: the cause`);
+        expect(Buffer.from(json.details[0]!.value, 'base64').toString()).to.contain(name);
+      }
+    });
+
+    it('are 504 at the time limit, which also cancels the call', async () => {
+      await start();
+      server.onWrite = () => undefined;
+      const { status, json } = await client.post(RECORDS, 'a', { 'connect-timeout-ms': '20' });
+      expect([status, json.code]).to.deep.equal([504, 'deadline_exceeded']);
+      await until(() => server.writes.every(({ call }) => call.cancelled));
+    });
+
+    it('are 503, and not 429, if the node ends a begun write for lack of memory', async () => {
+      await start();
+      server.onWrite = ({ call }) => {
+        const { memory } = directCallOf(call);
+        setImmediate(() => memory!.end!(memory!.shortageError(1)));
+      };
+      const { status, json } = await client.post(RECORDS, 'a');
+      expect([status, json.name]).to.deep.equal([503, 'NETWORK_EXCEPTION']);
+    });
+
+    it('are 429 if the gate refuses a write, which no handler then sees', async () => {
+      await start({ isBusy: true });
+      await client.post(RECORDS, 'first');
+      const waiting = Array.from({ length: 16 }, () => client.post(RECORDS, 'waiting'));
+      await until(() => server.scheduler.waitingCount === 16);
+      server.nowMs += 1_001;
+      const { status, headers, json } = await client.post(RECORDS, 'refused');
+      expect([status, headers['retry-after'], json.name]).to.deep.equal([
+        429,
+        '1',
+        'THROTTLING_QUOTA_EXCEEDED',
+      ]);
+      expect((await client.call('RecordService/ProduceRecords', PRODUCE)).json.code).to.equal(
+        'resource_exhausted',
+      );
+      while (!server.loop.isIdle) await server.loop.turn();
+      expect((await Promise.all(waiting)).map((each) => each.status)).to.deep.equal(Array(16).fill(200));
+      expect(server.writes.map(({ value }) => value)).not.to.include('refused');
+    });
+
+    describe('of an event stream', () => {
+      it('are 200 with a retry for a temporary error, and the event keeps the last ID', async () => {
+        await start();
+        for (const name of ['THROTTLING_QUOTA_EXCEEDED', 'NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT'] as const) {
+          server.onRead = (read) => read.fail(new TidemarkError(name));
+          const { status, headers, text } = await client.request(RECORDS, {
+            headers: { 'last-event-id': 'abcd' },
+          });
+          expect([status, headers['content-type']]).to.deep.equal([200, 'text/event-stream; charset=utf-8']);
+          expect(text).to.match(
+            new RegExp(`^retry: \\d+\\nevent: error\\nid: abcd\\ndata: .*"${name}".*\\n\\n$`),
+          );
+        }
+      });
+
+      it('are 200 with a retry if the gate refuses it', async () => {
+        await start({ isBusy: true });
+        await client.post(RECORDS, 'first');
+        server.onRead = (read) => read.fail(new TidemarkError('OFFSET_OUT_OF_RANGE'));
+        const waiting = Array.from({ length: 16 }, () => client.request(RECORDS));
+        await until(() => server.scheduler.waitingCount === 16);
+        server.nowMs += 1_001;
+        const { status, text } = await client.request(RECORDS);
+        expect(status).to.equal(200);
+        expect(text).to.match(/^retry: \d+\nevent: error\ndata: .*overloaded/);
+        while (!server.loop.isIdle) await server.loop.turn();
+        expect((await Promise.all(waiting)).map((each) => each.status)).to.deep.equal(Array(16).fill(400));
+      });
+
+      it('cannot change after the first event, so a later error is an event', async () => {
+        await start();
+        server.onRead = (read) => {
+          read.send({ started: {}, resumeToken: TOKEN });
+          read.send({ heartbeat: {} });
+          read.fail(new TidemarkError('UNKNOWN_TOPIC_ID'));
+        };
+        const { status, body } = await client.open(RECORDS);
+        const seen: unknown[] = [];
+        for await (const { name, id } of parseEvents(body)) seen.push([name, id]);
+        const id = TOKEN.toString('base64url');
+        expect([status, seen]).to.deep.equal([
+          200,
+          [
+            ['started', id],
+            ['error', id],
+          ],
+        ]);
+      });
+    });
+  });
+}
