@@ -15,6 +15,7 @@ export interface BodyLimit {
 }
 
 export interface BodyListener {
+  /** If the exchange is closed, the body may be incomplete: an HTTP/2 stream also ends when it is reset. */
   onBody(body: Buffer): void;
   fail(error: TidemarkError): void;
 }
@@ -74,8 +75,7 @@ export class RequestBody {
       .on('data', (piece: Buffer) => this.#add(piece))
       .on('end', () => {
         const body = this.#bytes.subarray(0, this.#length);
-        // An HTTP/2 stream also ends if its client resets it in the middle of the body.
-        const complete = exchange.isClosed ? undefined : this.#listener;
+        const complete = this.#listener;
         this.stop();
         complete?.onBody(body);
       });
