@@ -13,6 +13,12 @@ from tidemark.v1 import admin_pb2, queues_pb2, records_pb2
 MODULES = {"AdminService": admin_pb2, "QueueService": queues_pb2, "RecordService": records_pb2}
 
 
+def logged(caplog):
+    """Returns the log with all lines that the library's loop has made so far."""
+    runtime.process.log_relay.written.result()
+    return caplog.text
+
+
 class Call:
     def __init__(self, peer, method, response, metadata):
         self.peer, self.method, self.metadata = peer, method, metadata

@@ -1,7 +1,7 @@
 import pickle
 
 import pytest
-from scripted_broker import Gate, Hanging
+from scripted_broker import Gate, Hanging, logged
 
 import tidemark
 from tidemark import _gate, _visit, _worker
@@ -129,7 +129,7 @@ def test_an_attempt_fails_after_the_max_processing_time(broker, in_loop, caplog)
     in_loop(lambda client: client.topic("t").process("g", hanging.handle, max_processing_time=1))
     call, _ = join(broker)
     deliver(call, 0, 0)
-    assert call.take().HasField("pause") and "max_processing_time (1 s)" in caplog.text
+    assert call.take().HasField("pause") and "max_processing_time (1 s)" in logged(caplog)
 
 
 def test_a_generator_is_refused_as_a_handler(client):

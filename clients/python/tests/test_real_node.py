@@ -6,6 +6,7 @@ import queue
 import uuid
 
 import pytest
+from scripted_broker import logged
 
 import tidemark
 from tidemark.v1.admin_pb2 import ListTopicsRequest
@@ -58,7 +59,7 @@ def test_a_closed_client_can_be_entered_again(address):
 def test_a_topic_with_fewer_partitions_is_reported(client, caplog):
     client.topic("narrow", partitions=1, configs={"retention.ms": 100_000}).create()
     client.topic("narrow", partitions=4).create()
-    assert "with 1 of the 4 partitions" in caplog.text
+    assert "with 1 of the 4 partitions" in logged(caplog)
 
 
 def test_a_slow_job_is_no_outage_and_can_return_models(client):

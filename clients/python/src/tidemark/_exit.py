@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import atexit
 import threading
+from concurrent import futures
 
 from ._errors import log
 from ._runtime import runtime
-from ._session import open_sessions
+from ._session import CLEANUP_SECONDS, open_sessions
 
 
 def drain_producers() -> None:
@@ -21,6 +22,7 @@ def drain_producers() -> None:
         if not drain.result():
             text = "the process is exiting, and %s may lose %d unconfirmed record(s)"
             log.error(text, producer.subject, producer.unconfirmed())
+    futures.wait([runtime.process.log_relay.written], CLEANUP_SECONDS)
 
 
 def _close_clients() -> None:

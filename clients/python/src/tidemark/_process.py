@@ -17,6 +17,7 @@ import grpc
 from ._channels import Pause
 from ._errors import timed_out
 from ._hosts import keep_for_ever, may_fork_silently
+from ._log_relay import LogRelay
 from ._threads import ThreadPool, block_signals
 
 T = TypeVar("T")
@@ -36,6 +37,7 @@ class Process:
         """While this is false, the code that runs for each record need not compare process IDs."""
         self.application_pool = ThreadPool()
         self.grpc_pool = ThreadPool()
+        self.log_relay = LogRelay(self.application_pool)
         self.channels: set[grpc.Channel] = set()
         self.calls = 0
         """The number of calls and streams under way."""
@@ -70,6 +72,11 @@ class Process:
     @property
     def is_idle(self) -> bool:
         return self._holds == 0
+
+    @property
+    def is_in_loop(self) -> bool:
+        """Whether the caller is in the loop's thread."""
+        return (thread := self._thread) is not None and thread.ident == threading.get_ident()
 
     def call_soon(self, callback: Callable[..., object], *arguments: object) -> None:
         """Any thread may call this. The callback does not see that thread's context variables."""

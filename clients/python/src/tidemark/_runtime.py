@@ -7,13 +7,14 @@ Both interfaces submit coroutines to that loop, and differ only in how they wait
 from __future__ import annotations
 
 import asyncio
+import logging
 import os
 import sys
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from concurrent.futures import Future
 from typing import Any, Generic, TypeVar
 
-from ._errors import ForkError
+from ._errors import ForkError, log
 from ._process import Process
 
 T = TypeVar("T")
@@ -61,6 +62,14 @@ class Runtime:
 
 
 runtime = Runtime()
+
+
+def _may_log_here(line: logging.LogRecord) -> bool:
+    process = runtime.process
+    return not (process.is_in_loop and process.log_relay.take(line))
+
+
+log.filters.insert(0, _may_log_here)  # The application's own filters must see each line only once.
 
 
 async def first_of(*awaitables: Awaitable[object], timeout: float | None = None) -> bool:

@@ -262,6 +262,7 @@ class Session:
                 await self.connections.close()
                 _registered.discard(self._registration)
                 self._registration = None
+                await first_of(asyncio.wrap_future(self._process.log_relay.written), timeout=CLEANUP_SECONDS)
 
     async def _await_writes(self, timeout: float) -> None:
         writes = [asyncio.wrap_future(write) for write in list(self._writes)]
