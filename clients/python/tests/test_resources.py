@@ -43,6 +43,29 @@ def test_a_dropped_producer_ends_its_stream_after_its_records(broker, client):
     assert call.take() is None
 
 
+def test_a_finalizer_in_the_thread_of_the_library_does_not_block_it(address):
+    source = """
+    gc.disable()
+    client = tidemark.connect(address)
+    class Service:
+        def __init__(self):
+            self.cycle, self.client = self, tidemark.connect(address)
+            self.client.topic('finalized').create()
+        def __del__(self):
+            try:
+                client.topic('finalized').send('farewell')
+            except tidemark.UnavailableError as error:
+                print('may still take effect' in error.message)
+            self.client.close()
+    async def collect():
+        gc.collect()
+    Service()
+    tidemark._runtime.runtime.submit(collect()).result()
+    print(next(client.topic('finalized').read(follow=True)).data)
+    """
+    assert output_of(address, source) == ["True", "farewell"]
+
+
 def test_an_idle_thread_ends(monkeypatch):
     monkeypatch.setattr(_threads, "IDLE_SECONDS", 0)
     pool = _threads.ThreadPool()

@@ -132,7 +132,7 @@ class Process:
 
     def join_if_idle(self) -> None:
         """Waits for the end of the threads, so that a program can fork safely after its last `close`."""
-        if (thread := self._thread) and self.is_idle:
+        if (thread := self._thread) and self.is_idle and not self.is_in_loop:
             thread.join(JOIN_SECONDS)
 
     def before_fork(self) -> None:

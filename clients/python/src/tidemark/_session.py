@@ -229,7 +229,8 @@ class Session:
     def close(self, timeout: float | None) -> Future[None]:
         """Starts the shutdown. A second call with a shorter timeout shortens the first one.
 
-        The shutdown waits for the client's handlers, so they get a future that has already ended.
+        The shutdown waits for the client's handlers, so they get a future that has already ended. So does a
+        finalizer that the garbage collector runs in the library's loop.
         """
         self._follow_fork()
         if self._registration is None:
@@ -237,7 +238,7 @@ class Session:
         else:
             is_from_handler = any(worker.is_caller for worker in list(self.workers))
             closing = runtime.submit(self._close(self.shutdown_timeout if timeout is None else timeout))
-            if not is_from_handler:
+            if not is_from_handler and not self._process.is_in_loop:
                 return closing
             self.stop_workers(timeout)  # Otherwise the next handler could start before the shutdown does.
             closing.add_done_callback(_log_failed_close)
@@ -271,7 +272,7 @@ class Session:
 
 def _log_failed_close(closing: Future[None]) -> None:
     if not closing.cancelled() and (error := closing.exception()):
-        log.error("a handler has closed the client, which has failed: %s", error)
+        log.error("a handler or finalizer has closed the client, which has failed: %s", error)
 
 
 async def _finish_all(steps: Iterable[Awaitable[None]]) -> None:

@@ -6,13 +6,21 @@ import asyncio
 from concurrent.futures import Future
 from typing import TypeVar
 
+from ._errors import timed_out
 from ._hosts import is_jupyter
+from ._runtime import runtime
 from ._signals import result_of, waking_loop
 
 T = TypeVar("T")
 
 
 def wait(future: Future[T]) -> T:
+    # The garbage collector can run a finalizer in the library's loop, which cannot wait for itself.
+    if runtime.process.is_in_loop:
+        raise timed_out(
+            "the call cannot wait in the library's own thread, and may still take effect; "
+            "to learn its outcome, make it outside a finalizer such as __del__"
+        )
     try:
         return result_of(future)
     finally:
