@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 import json
+import signal
 from dataclasses import dataclass, field, make_dataclass
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
@@ -148,3 +149,20 @@ def test_a_serializer_that_says_later_uses_no_attempt():
 
     with pytest.raises(tidemark.Postpone):
         make_job().transaction.send(offline.topic("t", serializer=later), 1)
+
+
+def test_the_error_of_a_signal_handler_is_not_blamed_on_the_data():
+    def expire(number, frame):
+        raise TimeoutError
+
+    def interrupted(value):
+        signal.raise_signal(signal.SIGUSR1)
+
+    previous = signal.signal(signal.SIGUSR1, expire)
+    try:
+        with pytest.raises(TimeoutError):
+            make_record(1, topic=offline.topic("t", serializer=interrupted))
+        with pytest.raises(TimeoutError):
+            _ = make_record(1, topic=offline.topic("t", deserializer=interrupted)).data
+    finally:
+        signal.signal(signal.SIGUSR1, previous)

@@ -15,6 +15,7 @@ from uuid import UUID
 
 from ._django import is_lazy_text
 from ._errors import InvalidRequestError, Postpone, RetryAfter, UnrecoverableError
+from ._hosts import is_from_signal_handler
 from ._options import Serializer
 
 Deserializer = Callable[[bytes], Any]
@@ -130,6 +131,8 @@ def serialize(serializer: Serializer, data: object) -> bytes | None:
     except (RetryAfter, Postpone) as later:
         raise Postpone(later.delay) from later
     except Exception as error:
+        if is_from_signal_handler(error):
+            raise  # A time limit of the host, such as Celery's, says nothing about the data.
         raise _refusal(f"the data cannot be serialized: {error}") from error
 
 
@@ -163,4 +166,6 @@ def deserialize(deserializer: Deserializer, value: bytes | None) -> Any:
     except (RetryAfter, Postpone) as later:
         raise Postpone(later.delay) from later
     except Exception as error:
+        if is_from_signal_handler(error):
+            raise
         raise UnrecoverableError(f"the value cannot be deserialized: {error}") from error

@@ -10,7 +10,6 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
-import itertools
 import traceback
 import types
 from collections.abc import Awaitable, Callable, Coroutine, Generator
@@ -167,16 +166,6 @@ def _run_without_loop(work: Coroutine[Any, Any, None]) -> None:
     finally:
         if _django.uses_databases():
             _django.close_old_connections()
-
-
-def is_from_signal_handler(error: BaseException) -> bool:
-    """Python calls a signal handler from the interrupted frame, and passes that frame as an argument."""
-    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-    for caller, frame in itertools.pairwise(frames):
-        for value in frame.f_locals.values():
-            if any(each is caller for each in (value if type(value) is tuple else [value])):
-                return True
-    return False
 
 
 def describe(error: BaseException) -> str:

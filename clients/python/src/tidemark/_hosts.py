@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import signal
 import sys
+import traceback
 from collections.abc import Callable
 from typing import Any
 
@@ -32,6 +34,16 @@ def has_native_handler(number: signal.Signals) -> bool:
     if known == signal.SIG_DFL and _interpreter:
         return bool(_interpreter.PyOS_getsig(int(number)))
     return known is None
+
+
+def is_from_signal_handler(error: BaseException) -> bool:
+    """Python calls a signal handler from the interrupted frame, and passes that frame as an argument."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    for caller, frame in itertools.pairwise(frames):
+        for value in frame.f_locals.values():
+            if any(each is caller for each in (value if type(value) is tuple else [value])):
+                return True
+    return False
 
 
 def may_fork_silently() -> bool:

@@ -12,7 +12,8 @@ from typing import Any
 from google.protobuf.message import Message
 
 from ._errors import TidemarkError, closed, log
-from ._handlers import Handler, is_from_signal_handler
+from ._handlers import Handler
+from ._hosts import is_from_signal_handler
 from ._middleware import Incoming
 from ._runtime import Changes, first_of, runtime
 from ._session import CLEANUP_SECONDS, Session
