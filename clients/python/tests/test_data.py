@@ -52,6 +52,19 @@ def test_a_dataclass_comes_back_with_its_types():
     assert make_job(queue=offline.queue("q", type=Order)).data is None
 
 
+@pytest.mark.parametrize("key", [UUID(int=7), NOON, NOON.date(), Decimal("0.10"), timedelta(1), Color.RED])
+def test_the_keys_of_a_dict_come_back_with_their_type(key):
+    kind = make_dataclass("Report", [("orders", dict[type(key), Order])])
+    sent = [kind({key: order()})]
+    assert make_record(sent, topic=offline.topic("t", type=list[kind])).data == sent
+
+
+@pytest.mark.parametrize("data", [{Decimal(1): 1, "1": 2}, {Decimal(1): 1, 1.5: 2, "1.5": 3}, {(1, 2): 3}])
+def test_keys_that_collide_or_have_no_text_are_refused(data):
+    with pytest.raises(tidemark.InvalidRequestError, match="keys"):
+        make_record(data)
+
+
 @pytest.mark.parametrize("sent", [timedelta(0), timedelta(microseconds=-1), timedelta.max, timedelta.min])
 def test_a_timedelta_comes_back_exactly(sent):
     assert make_record(sent, topic=offline.topic("t", type=timedelta)).data == sent

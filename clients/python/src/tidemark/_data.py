@@ -21,6 +21,7 @@ from ._options import Serializer
 Deserializer = Callable[[bytes], Any]
 
 _BINARY = (bytes, bytearray, memoryview)
+_CONVERTED_KEYS = (date, time, timedelta, UUID, Decimal, enum.Enum)
 
 
 class Special(enum.Enum):
@@ -105,8 +106,27 @@ def _refuse_repeated_keys(pairs: list[tuple[str, object]]) -> None:
         seen.add(key)
 
 
+def _with_plain_keys(data: Any) -> Any:
+    """Converts keys such as a UUID, which the `json` module does not pass to `_plain`."""
+    if data is None or isinstance(data, (str, int, float)):
+        return data
+    if isinstance(data, (list, tuple)):
+        return [_with_plain_keys(each) for each in data]
+    if not isinstance(data, dict):
+        return _with_plain_keys(_plain(data))
+    pairs = [
+        (_plain(key) if isinstance(key, _CONVERTED_KEYS) else key, _with_plain_keys(each))
+        for key, each in data.items()
+    ]
+    _refuse_repeated_keys(pairs)
+    return dict(pairs)
+
+
 def to_json(data: object) -> str:
-    text = _encode(data)
+    try:
+        text = _encode(data)
+    except TypeError:
+        text = _encode(_with_plain_keys(data))
     if _find_converted_key(text):
         json.loads(text, object_pairs_hook=_refuse_repeated_keys)
     return text
