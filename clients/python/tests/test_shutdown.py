@@ -66,7 +66,7 @@ def test_nothing_is_lost_when_a_program_ends(address, tidemark_client, name):
 # The handler's thread gets the signal when the main thread has fallen asleep.
 MISDIRECTED_SIGNAL = """
 def run(job):
-    while sys._current_frames()[threading.main_thread().ident].f_code.co_name not in ('wait', 'select'):
+    while sys._current_frames()[threading.main_thread().ident].f_code.co_name not in ('result_of', 'select'):
         time.sleep(0)
     signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
 def blocking():
@@ -224,3 +224,33 @@ def test_an_exit_uses_an_attempt_only_if_the_handler_causes_it(
         start = f"client.topic({name!r}).process({name!r}, run, backoff=0)"
     runs = [program(address, EXITING_HANDLER.format(start=start)) for _ in attempts]
     assert [(each.returncode, each.stdout.strip()) for each in runs] == [(3, each) for each in attempts]
+
+
+@pytest.mark.parametrize("call", ["topic.send(1)", "jobs.add(1)", "producer.send(1); producer.flush()"])
+def test_an_interrupt_at_any_step_of_a_call_leaves_the_client_usable(address, call):
+    source = f"""
+    import itertools
+    def is_interrupted(step):
+        steps = itertools.count()
+        def profile(frame, event, argument):
+            # Python runs signal handlers when a function begins, and after a call of C code.
+            if event in ('call', 'c_return') and next(steps) == step:
+                raise KeyboardInterrupt
+        try:
+            sys.setprofile(profile)
+            {call}
+            sys.setprofile(None)
+        except KeyboardInterrupt:
+            pass
+        return next(steps) > step
+    sys.unraisablehook = lambda _: None
+    with tidemark.connect(address) as client:
+        topic, jobs = client.topic('interrupted', partitions=1), client.queue('interrupted-jobs')
+        producer = topic.producer()
+        for step in itertools.count():
+            {call}
+            if not is_interrupted(step):
+                break
+    print(step > 10)
+    """
+    assert output_of(address, source) == ["True"]

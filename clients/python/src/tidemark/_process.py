@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import contextvars
+import operator
 import os
 import selectors
 import threading
@@ -24,6 +25,13 @@ T = TypeVar("T")
 
 PAUSE_SECONDS = 2.0
 JOIN_SECONDS = 1.0
+
+
+class _AtomicCondition(threading.Condition):
+    """Enters and leaves its `with` block in C code, where no signal handler runs."""
+
+    __enter__ = property(operator.attrgetter("_lock.__enter__"))
+    __exit__ = property(operator.attrgetter("_lock.__exit__"))
 
 
 class Process:
@@ -84,6 +92,8 @@ class Process:
 
     def submit(self, work: Coroutine[Any, Any, T], limit: float | None) -> Future[T]:
         future: Future[T] = Future()
+        # Ctrl-C could leave the usual condition locked, and the loop would then wait for it for ever.
+        future._condition = _AtomicCondition()
         self._hold()
         self.call_soon(self._start, work, future, limit)
         return future

@@ -176,10 +176,11 @@ class ProducerCore:
             self.session.producers.add(self)
             call_when_celery_child_exits(drain_producers)
         write = Write(self._topic.name, Batch())
-        self._queued.append(write)
-        self._unsettled.append(write.batch)
-        self._open = write
+        # Ctrl-C can interrupt any call, but not the three assignments. The loop waits for the lock meanwhile.
         self._owner.call_soon(self._owner.loop.call_later, LINGER_SECONDS, self._send_queued)
+        self._queued += [write]
+        self._unsettled += [write.batch]
+        self._open = write
         return write
 
     async def wait_for_room(self) -> None:

@@ -34,9 +34,13 @@ def _is_main_thread() -> bool:
 
 
 def result_of(future: futures.Future[T]) -> T:
-    """Like `future.result()`, but lets signal handlers run."""
-    while not future.done() and _is_main_thread():
-        futures.wait([future], WAKE_SECONDS)
+    """Like `future.result()`, but lets signal handlers run, and keeps no lock if one of them raises."""
+    if _is_main_thread():
+        ended = threading.Lock()
+        ended.acquire()
+        future.add_done_callback(lambda _: ended.release())
+        while not ended.acquire(timeout=WAKE_SECONDS):
+            pass
     return future.result()
 
 
