@@ -2,6 +2,7 @@
 
 import asyncio
 import dataclasses
+import datetime
 import queue
 import uuid
 
@@ -75,6 +76,13 @@ def test_a_slow_job_is_no_outage_and_can_return_models(client):
         lost.queue("slow").wait(job.id, timeout=2)
     jobs.process(lambda _: dataclasses.make_dataclass("Result", ["model"])(Model()))
     assert jobs.wait(job.id) == {"model": "json"}
+
+
+def test_a_result_with_a_datetime_completes_its_job(client):
+    result = {"sent": datetime.datetime(2027, 1, 4, 12, tzinfo=datetime.timezone.utc)}
+    jobs = client.queue("dated")
+    jobs.process(lambda _: result)
+    assert jobs.wait(jobs.add().id, type=dict[str, datetime.datetime]) == result
 
 
 @pytest.mark.parametrize("options", [{"id": 5}, {"key": 5}, {"delay": "5s"}, {"headers": {"h": 5}}])
