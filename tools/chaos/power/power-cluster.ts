@@ -76,13 +76,14 @@ export class PowerCluster {
     if (ended !== undefined) throw new Error(`node ${ended.id} has ended by itself:\n${ended.stderr}`);
     for (const node of nodes) node.freeze();
     this.#cuts++;
-    const images = this.#disks.map((disk) => {
-      const image = `${disk.folder}-cut-${this.#cuts}.img`;
-      disk.saveTo(image);
-      return image;
-    });
+    const images = this.#disks.map(({ folder }) => `${folder}-cut-${this.#cuts}.img`);
+    try {
+      for (const [at, disk] of this.#disks.entries()) disk.saveTo(images[at]!);
+    } finally {
+      // Ctrl-C also ends a copy. The cleanup would then wait for the frozen nodes when it closes its clients.
+      await Promise.all(nodes.map((node) => node.kill()));
+    }
     this.#savedImages.push(...images);
-    await Promise.all(nodes.map((node) => node.kill()));
     this.#signal.throwIfAborted();
     for (const [at, disk] of this.#disks.entries()) disk.restoreFrom(images[at]!);
   }
