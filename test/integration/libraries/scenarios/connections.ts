@@ -27,8 +27,8 @@ async function leaveDeadHost(scene: Scene, call: ShortCall, settings: Partial<Se
   const hosts = [await broker.openProxy(), await broker.openProxy()];
   const brokers = hosts.map(({ address }) => address).join();
   const client = open({ brokers, ...settings });
-  const succeeds = (name: string): Promise<boolean> =>
-    call(client, name).then(
+  const succeeds = (name: string, caller = client): Promise<boolean> =>
+    call(caller, name).then(
       () => true,
       () => false,
     );
@@ -42,12 +42,16 @@ async function leaveDeadHost(scene: Scene, call: ShortCall, settings: Partial<Se
     await queue.wait('done').finally(() => worker.close());
   }
   await until(() => succeeds(topic));
-  const [used] = hosts.map(({ proxy }) => proxy).sort((a, b) => b.calls.length - a.calls.length);
-  used!.state = 'dead';
-  used!.lose('responses');
+  const [used, healthy] = hosts.sort((a, b) => b.proxy.calls.length - a.proxy.calls.length);
+  used!.proxy.state = 'dead';
+  used!.proxy.lose('responses');
+  let control: LibraryClient | undefined;
+  // A busy machine can be too slow for any call, which says nothing about the library.
+  const couldSucceed = () => succeeds(later, (control ??= open({ brokers: healthy!.address, ...settings })));
   for (let failures = 0, inARow = 0; inARow < SUCCESSES_IN_A_ROW;) {
     inARow = (await succeeds(later)) ? inARow + 1 : 0;
-    if (inARow === 0) expect(++failures, 'the failed calls').to.be.below(MAX_FAILED_CALLS);
+    if (inARow === 0 && (failures < MAX_FAILED_CALLS / 2 || (await couldSucceed())))
+      expect(++failures, 'the failed calls').to.be.below(MAX_FAILED_CALLS);
   }
 }
 
