@@ -24,7 +24,7 @@ export const overloadMutants: readonly Mutant[] = [
     ...SCHEDULER,
     name: 'overload: all clients wait in one queue',
     file: 'grpc/dist/server/call-gate.js',
-    find: '?? this.#flowOf(connection, headers);',
+    find: '?? this.#flowOf(call);',
     replace: "?? { owner: 'all', lane: 0 };",
     expected: ['starved-client'],
   },
