@@ -16,7 +16,7 @@ static_resources:
             typed_config:
               '@type': type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext
               common_tls_context:
-                alpn_protocols: [h2]
+                alpn_protocols: [h2, http/1.1]
                 tls_certificates:
                   - certificate_chain: { filename: /run/tls/proxy.crt }
                     private_key: { filename: /run/tls/proxy.key }
@@ -35,6 +35,27 @@ static_resources:
                   initial_stream_window_size: 1048576
                   # Envoy answers the pings of the brokers, so it has to notice a lost client itself.
                   connection_keepalive: { interval: 20s, timeout: 10s }
+                # An EventSource gives up for good after any status but 200. So an error of Envoy itself becomes a
+                # stream without events, which every origin may read.
+                local_reply_config:
+                  mappers:
+                    - filter:
+                        and_filter:
+                          filters:
+                            - header_filter: { header: { name: ':method', string_match: { exact: GET } } }
+                            - header_filter:
+                                { header: { name: accept, string_match: { exact: text/event-stream } } }
+                            - status_code_filter:
+                                comparison:
+                                  { op: GE, value: { default_value: 500, runtime_key: no_response } }
+                      status_code: 200
+                      headers_to_add:
+                        - header: { key: access-control-allow-origin, value: '%REQ(origin)%' }
+                        - header: { key: access-control-allow-credentials, value: 'true' }
+                        - header: { key: cache-control, value: no-store }
+                      body_format_override:
+                        content_type: text/event-stream
+                        text_format_source: { inline_string: "retry: 1000\n" }
                 route_config:
                   virtual_hosts:
                     - name: tidemark

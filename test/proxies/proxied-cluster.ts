@@ -1,14 +1,15 @@
 // Three brokers with TLS and passwords, and the proxies of deploy/proxies in front of them. Only addresses,
 // ports and folders are replaced in those files. The brokers share their ports on three loopback addresses,
 // which needs Linux.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { RunContext } from '@tidemark/harness';
 import { freePorts } from '@tidemark/launcher';
-import { Authority } from '../integration/certificates.ts';
+import { Authority, type Identity } from '../integration/certificates.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../integration/cluster.ts';
+import { HTTP_ENABLED } from '../integration/http/http-client.ts';
 import { PASSWORD, ProxyClient } from './proxy-client.ts';
 
 /** The first file is the last argument. */
@@ -36,16 +37,25 @@ export const PROXIES: Readonly<Record<string, { readonly files: string[]; readon
 export interface ProxiedCluster {
   readonly cluster: Cluster;
   readonly clients: readonly ProxyClient[];
+  /** The listeners to which the proxies connect. */
+  readonly upstreams: readonly (Identity & { readonly host: string; readonly port: number })[];
+}
+
+export interface ProxiedClusterOptions {
+  /** They override the settings of all nodes. */
+  readonly settings?: Readonly<Record<string, string>>;
+  /** The default is a new temporary folder, which is kept for its logs. */
+  readonly folder?: string;
 }
 
 /** Each proxy has a user with its name, and writes its log to a file in the temporary folder. */
 export async function startProxiedCluster(
   names: readonly string[],
-  { defer }: RunContext,
+  { defer }: Pick<RunContext, 'defer'>,
+  { settings: given, folder = mkdtempSync(join(tmpdir(), 'proxies-')) }: ProxiedClusterOptions = {},
 ): Promise<ProxiedCluster> {
-  const folder = mkdtempSync(join(tmpdir(), 'proxies-'));
   const authority = new Authority(folder, 'authority');
-  const proxy = authority.issue({ commonName: 'front', names: ['localhost'] });
+  const proxy = authority.issue({ commonName: 'front', names: ['localhost', '127.0.0.1'] });
   copyFileSync(authority.file, join(folder, 'ca.pem'));
   copyFileSync(proxy.certificate, join(folder, 'proxy.crt'));
   copyFileSync(proxy.key, join(folder, 'proxy.key'));
@@ -64,8 +74,10 @@ export async function startProxiedCluster(
       'ssl.keystore.location': certificate,
       'ssl.keystore.key.location': key,
       'trusted.proxies': '127.0.0.1',
+      ...HTTP_ENABLED,
+      ...given,
     };
-    return { id, ports, settings };
+    return { id, ports, settings, upstream: { host, port: tlsPort!, certificate, key } };
   });
   const cluster = await Cluster.start({ nodes, settings: ONLY_KILLS_FAIL_OVER });
   defer(() => cluster.dispose());
@@ -84,7 +96,7 @@ export async function startProxiedCluster(
         .replaceAll(/\b(9290|9292|9443)\b/g, (usual) => `${ports[usual]}`)
         .replaceAll(/\/run\/tls|\/etc\/traefik/g, folder)
         .replace('http {', `http { ${NGINX_FOLDERS}`);
-      writeFileSync(join(folder, basename(file)), text);
+      writeFileSync(join(folder, basename(file)), name === 'nginx' ? forInstalledNginx(text) : text);
     }
     const log = openSync(join(folder, `${name}.log`), 'w');
     const child = spawn(name, [...args, join(folder, basename(files[0]!))], {
@@ -98,7 +110,14 @@ export async function startProxiedCluster(
       child.kill('SIGKILL');
     });
   }
-  return { cluster, clients };
+  return { cluster, clients, upstreams: nodes.map(({ upstream }) => upstream) };
+}
+
+/** Follows the file's comment for versions before 1.25.1, such as that of Debian 12. */
+function forInstalledNginx(text: string): string {
+  const version = /nginx\/([\d.]+)/.exec(spawnSync('nginx', ['-v'], { encoding: 'utf8' }).stderr)![1]!;
+  if (version.localeCompare('1.25.1', 'en', { numeric: true }) >= 0) return text;
+  return text.replace('http2 on;', '').replace(' ssl so_keepalive', ' ssl http2 so_keepalive');
 }
 
 export async function runCommand(cluster: Cluster, ...args: readonly string[]): Promise<void> {

@@ -2,6 +2,7 @@
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { Client, credentials, Metadata, type ClientDuplexStream } from '@grpc/grpc-js';
 import type { CallDefinition } from '@tidemark/grpc';
+import { HttpClient, type HttpClientOptions } from '../integration/http/http-client.ts';
 
 export const PASSWORD = 'only-for-this-test';
 
@@ -29,11 +30,17 @@ export class ProxyStream<Request, Response> {
 export class ProxyClient {
   /** The name of the proxy, and of its user. */
   readonly name: string;
+  /** `host:port` of the proxy. */
+  readonly address: string;
+  readonly #authority: Buffer;
+  readonly #httpClients: HttpClient[] = [];
   readonly #client: Client;
   readonly #connect: () => ClientHttp2Session;
 
   constructor(name: string, port: number, authority: Buffer) {
     this.name = name;
+    this.address = `127.0.0.1:${port}`;
+    this.#authority = authority;
     this.#connect = () =>
       connect(`https://127.0.0.1:${port}`, {
         ca: authority,
@@ -90,13 +97,26 @@ export class ProxyClient {
     return stream.on('error', () => undefined).once('close', () => session.destroy());
   }
 
+  /** Returns a new client of the HTTP API with the same login. `close` closes it. */
+  http(version: NonNullable<HttpClientOptions['version']> = 'HTTP/1.1'): HttpClient {
+    const headers = { authorization: this.#authorization };
+    const client = new HttpClient(this.address, { version, headers, tls: { ca: String(this.#authority) } });
+    this.#httpClients.push(client);
+    return client;
+  }
+
   close(): void {
     this.#client.close();
+    for (const client of this.#httpClients) client.close();
+  }
+
+  get #authorization(): string {
+    return `Basic ${btoa(`${this.name}:${PASSWORD}`)}`;
   }
 
   #metadata(headers = {}): Metadata {
     return Metadata.fromHttp2Headers({
-      authorization: `Basic ${btoa(`${this.name}:${PASSWORD}`)}`,
+      authorization: this.#authorization,
       ...headers,
     });
   }

@@ -13,6 +13,7 @@ import {
   limitsGuesses,
   survivesStop,
 } from './checks.ts';
+import { carriesHttpApi, keepsEventSource, keepsStatusesTrue, waitsForJob } from './http-checks.ts';
 import { PROXIES, runCommand, startProxiedCluster } from './proxied-cluster.ts';
 import type { ProxyClient } from './proxy-client.ts';
 
@@ -35,7 +36,9 @@ export const scenario = defineScenario({
       if (!(name in PROXIES)) throw new UsageError(`there is no proxy ${name}; use ${ALL}`);
     requirePrograms(...names);
     const { cluster, clients } = await startProxiedCluster(names, context);
-    const topics = names.flatMap((name) => ['', '-SIGTERM', '-SIGKILL'].map((suffix) => name + suffix));
+    const topics = names.flatMap((name) =>
+      ['', '-SIGTERM', '-SIGKILL', '-SIGTERM-http', '-SIGKILL-http'].map((suffix) => name + suffix),
+    );
     for (const topic of [...topics, BACKLOG.topic, EMPTY_TOPIC])
       await runCommand(cluster, 'topic', 'create', topic, '-p', '1', '-r', '3');
     for (const name of names) await runCommand(cluster, 'queue', 'create', `${name}-jobs`);
@@ -48,9 +51,10 @@ export const scenario = defineScenario({
       title: string,
       run: (client: ProxyClient) => Promise<unknown>,
       waitMs = 0,
+      among = clients,
     ): Promise<unknown> =>
       Promise.all(
-        clients.map(async (client) => {
+        among.map(async (client) => {
           const limit = pause(CHECK_LIMIT_MS + waitMs, 0, { ref: false }).then(() =>
             Promise.reject(new Error('timed out')),
           );
@@ -73,7 +77,9 @@ export const scenario = defineScenario({
     await check('a forged address allows no more guesses', limitsGuesses);
     await check('300 streams on one connection', carriesManyStreams);
     await check('the last messages of a failed stream', deliversLastMessages);
+    await check('the HTTP API over both versions of HTTP', carriesHttpApi);
     const idleMs = quick ? 0 : IDLE_MS;
+    const wait = quick ? '1s' : '5m';
     await Promise.all([
       check(
         `3 MB on each kind of stream, then ${idleMs / 1000} s idle`,
@@ -81,6 +87,7 @@ export const scenario = defineScenario({
         idleMs,
       ),
       check('a slow reader with 40 MB ahead', (client) => keepsSlowReader(client, idleMs / 2), idleMs),
+      check(`an HTTP request with wait=${wait}`, (client) => waitsForJob(client, wait), idleMs),
     ]);
     for (const [id, signal] of [
       [1, 'SIGTERM'],
@@ -91,11 +98,20 @@ export const scenario = defineScenario({
       const stopped = pause(4_000).then<unknown>(() =>
         signal === 'SIGKILL' ? node.server.kill() : node.server.stop(),
       );
-      await check(`a broker gets ${signal}`, (client) =>
-        survivesStop(client, `${client.name}-${signal}`, stopped),
-      );
+      await Promise.all([
+        check(`a broker gets ${signal}`, (client) =>
+          survivesStop(client, `${client.name}-${signal}`, stopped),
+        ),
+        check(`HTTP writes while a broker gets ${signal}`, (client) =>
+          keepsStatusesTrue(client, `${client.name}-${signal}-http`, stopped),
+        ),
+      ]);
       await node.start();
     }
+    await Promise.all(cluster.nodes.map(({ server }) => server.kill()));
+    // The file for Traefik does not replace its errors.
+    const replacing = clients.filter(({ name }) => name !== 'traefik');
+    await check('an EventSource while no broker runs', keepsEventSource, 0, replacing);
     return { passed: failures === 0 };
   },
 });
