@@ -12,6 +12,7 @@ import { defineScenario, option } from '@tidemark/harness';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import { Load, readAll, requireKept } from '../deploy/compose/load.js';
 import { pause, REPOSITORY, run, step, until } from '../deploy/compose/steps.js';
+import { testComposeEnvironment } from './compose-environment.js';
 import { FeatureLoad } from './feature-load.js';
 import { dumpSegments, hasJournal, requireNoJournalFolder, requireReplay } from './journal-checks.js';
 import { previousBuild } from './previous-build.js';
@@ -31,11 +32,12 @@ export const scenario = defineScenario({
     from: option
       .text('version', 'a release, a commit, or the path of a built checkout')
       .default(FIRST_RELEASE),
+    compose: option.flag('only go back and forth with the variables of the compose file'),
   },
   run: testUpgrade,
 });
 
-async function testUpgrade({ from }, context) {
+async function testUpgrade({ from, compose }, context) {
   const check = (name, body, limitMs = STEP_MS) => step(name, limitMs, context.signal, body);
 
   const settings = {
@@ -148,6 +150,8 @@ async function testUpgrade({ from }, context) {
     async (signal) => void (previous.checkout = await previousBuild(from, context.folder, signal)),
     900_000,
   );
+  await testComposeEnvironment(check, previous.checkout, context);
+  if (compose) return { passed: true };
   const mistaken = { id: 4, roles: 'broker', settings: { 'log.retention.ms': '1000' } };
   const local = await LocalCluster.create({
     command: [cliOf(previous.checkout)],

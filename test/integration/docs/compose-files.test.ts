@@ -1,13 +1,49 @@
-// The ports that the compose files publish on the host.
+// The ports that the compose files publish on the host, and the variables that they set.
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { parse } from 'yaml';
 
 /** Linux takes the local ports of outgoing connections from 32768 to 60999. */
 const FIRST_EPHEMERAL_PORT = 32_768;
+/**
+ * Version 0.1.0 accepts these variables, and refuses to start with an unknown one that has the prefix
+ * TIDEMARK_. Give a newer setting the prefix KAFKA_. `make suite NAME=upgrade` starts the real 0.1.0.
+ */
+const KNOWN_TO_FIRST_RELEASE = [
+  'ADVERTISED_LISTENERS',
+  'BROKERS',
+  'CLUSTER_ID',
+  'CONTROLLER_QUORUM_VOTERS',
+  'LISTENERS',
+  'NODE_ID',
+  'PROCESS_ROLES',
+  'REMOTE_BACKUP_SECRET',
+  'REMOTE_LOG_STORAGE_S3_ACCESS_KEY_ID',
+  'REMOTE_LOG_STORAGE_S3_ENDPOINT',
+  'REMOTE_LOG_STORAGE_S3_SECRET_ACCESS_KEY',
+  'REMOTE_LOG_STORAGE_URL',
+].map((name) => `TIDEMARK_${name}`);
+
+interface Compose {
+  readonly services: Record<string, { readonly environment?: object }>;
+}
 
 for (const name of ['docker-compose.yml', 'docker-compose.separate.yml']) {
+  const text = readFileSync(new URL(`../../../deploy/${name}`, import.meta.url), 'utf8');
+
+  describe(`the variables in ${name}`, () => {
+    it('let an operator go back to the image of 0.1.0', () => {
+      const { services } = parse(text, { merge: true }) as Compose;
+      const variables = Object.values(services).flatMap(({ environment = {} }) => Object.keys(environment));
+      expect(variables).to.include('TIDEMARK_CLUSTER_ID');
+      const unknown = variables.filter(
+        (each) => each.startsWith('TIDEMARK_') && !KNOWN_TO_FIRST_RELEASE.includes(each),
+      );
+      expect(unknown).to.deep.equal([]);
+    });
+  });
+
   describe(`the ports in ${name}`, () => {
-    const text = readFileSync(new URL(`../../../deploy/${name}`, import.meta.url), 'utf8');
     const published = [...text.matchAll(/'127\.0\.0\.1:(\$\{\w+:-(\d+)\}):\d+'/g)];
 
     it('are different, and cannot be in use by an outgoing connection', () => {
