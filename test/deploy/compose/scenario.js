@@ -4,6 +4,7 @@
 // networks, volumes and image are always removed, also after SIGINT.
 import { defineScenario, option, Skipped } from '@tidemark/harness';
 import { followReadme } from '../../integration/docs/walk-through.ts';
+import { hasCurl, runFirstCommands } from '../../integration/http/curl-commands.ts';
 import { missingEngine, Project } from './engine.js';
 import { Load, readAll, requireKept } from './load.js';
 import { pause, run, say, step, until } from './steps.js';
@@ -109,11 +110,24 @@ async function readme(project, stop) {
   });
 }
 
-async function threeNodes(project, stop) {
+async function buildImage(project, stop) {
   await step('build the image', 900_000, stop, async (signal) => {
     const show = process.env['VERBOSE'] !== undefined;
     await project.compose(['build', '--build-arg', 'REVISION=test'], { signal, show });
   });
+}
+
+async function httpApi(project, stop) {
+  await step('the HTTP API with curl', 300_000, stop, async (signal) => {
+    await project.compose(['up', '-d', '--wait'], { signal });
+    for (const [at, broker] of project.brokers.entries())
+      await runFirstCommands({ url: `http://${broker}`, broker, suffix: at === 0 ? '' : `-${at}` });
+    await project.compose(['down', '-v', '--timeout', '5'], { signal });
+    return `through ${project.brokers.join(', ')}`;
+  });
+}
+
+async function threeNodes(project, stop) {
   await step('up: three nodes, wait until healthy', 240_000, stop, async (signal) => {
     await project.compose(['up', '-d', '--wait'], { signal });
   });
@@ -273,8 +287,8 @@ async function rolesApart(project, stop) {
 }
 
 export const scenario = defineScenario({
-  summary: 'The image and the compose files, with failures (needs Docker and grpcurl)',
-  options: { readme: option.flag('only follow the README') },
+  summary: 'The image and the compose files, with failures (needs Docker, curl and grpcurl)',
+  options: { readme: option.flag('only follow the README'), http: option.flag('only use the HTTP API') },
   run: testCompose,
 });
 
@@ -296,6 +310,7 @@ async function testCompose(values, { signal: stop, defer }) {
   await run(['grpcurl', '-version']).catch(() => {
     throw new Skipped('grpcurl is not installed: https://github.com/fullstorydev/grpcurl#installation');
   });
+  if (!hasCurl()) throw new Skipped('curl 7.82 or newer is not installed');
 
   defer(() => run(['docker', 'image', 'rm', '-f', image], { codes: [0, 1] }));
   const down = ['--profile', '*', 'down', '-v', '--remove-orphans', '--timeout', '5'];
@@ -303,8 +318,11 @@ async function testCompose(values, { signal: stop, defer }) {
     defer(() => each.compose(down, { signal: AbortSignal.timeout(120_000) }));
   defer(() => say('removing containers, networks, volumes and the image'));
   try {
-    await readme(project, stop);
+    if (!values.http) await readme(project, stop);
     if (values.readme) return { passed: true };
+    await buildImage(project, stop);
+    await httpApi(project, stop);
+    if (values.http) return { passed: true };
     await threeNodes(project, stop);
     await project.compose(['down', '-v', '--timeout', '5'], { signal: stop });
     await rolesApart(apart, stop);
