@@ -90,6 +90,18 @@ describe('the files of a cluster on several hosts', () => {
     expect(settings.get('cluster.id')).to.equal(config('c').get('cluster.id'));
   });
 
+  it('serve the HTTP API only after the operator has added its setting', async () => {
+    await cluster('init --hosts a,b,c');
+    expect(config('c').get('client.http.enable')).to.equal(false);
+    const edited = read('hosts/c/compose.yaml').replace(
+      'environment:',
+      "$&\n      TIDEMARK_CLIENT_HTTP_ENABLE: 'true'",
+    );
+    fs.writeFileSync(join(folder, 'hosts/c/compose.yaml'), edited);
+    await cluster('add-host d');
+    for (const host of ['c', 'd']) expect(config(host).get('client.http.enable'), host).to.equal(true);
+  });
+
   it('are private, and give a host no key but its own', async () => {
     await cluster('init --hosts a,b,c');
     const files = Object.keys(snapshot()).filter(

@@ -102,6 +102,15 @@ describe('the Helm chart @extended', () => {
     );
   });
 
+  it('serves the HTTP API only if `config` enables it', () => {
+    expect(configOf(full.release, 1).get('client.http.enable')).to.equal(false);
+    const origins = ['https://shop.example', 'https://admin.example'];
+    const config = { 'client.http.enable': true, 'client.http.allowed.origins': origins.join(',') };
+    const settings = configOf(render({ config }).release, 1);
+    expect(settings.get('client.http.enable')).to.equal(true);
+    expect(settings.get('client.http.allowed.origins')).to.deep.equal(origins);
+  });
+
   it('gives only brokers the secret of the backups, from a Secret', () => {
     const podOf = (name: string): string => JSON.stringify(full.find('StatefulSet', name).spec.template);
     expect(podOf('tidemark')).to.include(
