@@ -53,6 +53,8 @@ export class EventStream {
   /** `written` is called when the transport has accepted the event. */
   send(event: ServerEvent, written: () => void): void {
     this.#write(this.#format(event), written);
+    // The write can fail. An error with this ID would then make the client resume after the unsent event.
+    this.#lastId = event.id ?? this.#lastId;
   }
 
   /** Sends a comment, which keeps proxies from closing the response. */
@@ -78,7 +80,6 @@ export class EventStream {
   }
 
   #format({ name, id = this.#lastId, json }: ServerEvent): string {
-    this.#lastId = id;
     return `${name === undefined ? '' : `event: ${name}\n`}${id === undefined ? '' : `id: ${id}\n`}data: ${json}\n\n`;
   }
 

@@ -7,7 +7,7 @@ import {
   parseEvents,
   type HttpClient,
 } from '../../../../test/integration/http/http-client.ts';
-import { RECORDS, TestListener, type TestListenerOptions } from './test-listener.ts';
+import { MIB, RECORDS, TestListener, type TestListenerOptions } from './test-listener.ts';
 
 const PRODUCE = { topic: 'orders', records: [{ value: 'YQ==' }] };
 const TOKEN = Buffer.from('position');
@@ -144,6 +144,20 @@ for (const version of HTTP_VERSIONS) {
         expect(text).to.match(/^retry: \d+\nevent: error\ndata: .*overloaded/);
         while (!server.loop.isIdle) await server.loop.turn();
         expect((await Promise.all(waiting)).map((each) => each.status)).to.deep.equal(Array(16).fill(400));
+      });
+
+      it('are 200 with the ID of the last sent event if the node has no memory for the next one', async () => {
+        await start({ bufferBytes: MIB });
+        server.onRead = (read) => {
+          read.send({ started: {}, resumeToken: TOKEN });
+          const records = [{ offset: 0, value: Buffer.alloc(2 * MIB, 'x') }];
+          read.send({ records: { records }, resumeToken: Buffer.from('after the record') });
+        };
+        const id = TOKEN.toString('base64url');
+        expect((await client.allEvents(RECORDS)).map((event) => [event.name, event.id])).to.deep.equal([
+          ['started', id],
+          ['error', id],
+        ]);
       });
 
       it('cannot change after the first event, so a later error is an event', async () => {
