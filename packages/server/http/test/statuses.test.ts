@@ -62,6 +62,12 @@ for (const version of HTTP_VERSIONS) {
       expect((await client.post(RECORDS, 'a')).headers['retry-after']).to.equal('3');
     });
 
+    it("are 200 only for a stored write, also if its body has gRPC's Content-Type", async () => {
+      await start();
+      const { status } = await client.post(RECORDS, 'a', { 'content-type': 'application/grpc+proto' });
+      expect([status, server.writes.map(({ value }) => value)]).to.deep.equal([200, ['a']]);
+    });
+
     it("keep gRPC's code in a call of Connect", async () => {
       await start();
       const expected = {

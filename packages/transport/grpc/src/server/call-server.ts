@@ -196,7 +196,7 @@ export class CallServer {
         (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _: number, rawHeaders: string[]) => {
           const memory = accounts.openStream(stream, rawHeaders);
           if (memory === undefined) return;
-          if (this.#http !== undefined && !isGrpc(headers)) {
+          if (this.#http !== undefined && !isGrpcCall(headers)) {
             countCall(stream);
             this.#http.serveStream(stream, headers, connection, memory);
             return;
@@ -237,6 +237,13 @@ export class CallServer {
 
 const isGrpc = (headers: IncomingHttpHeaders): boolean =>
   headers['content-type']?.startsWith('application/grpc') === true;
+
+/**
+ * The short paths of the HTTP API take a body of any type. gRPC would refuse such a write with status 200,
+ * which tells its client that it is stored.
+ */
+const isGrpcCall = (headers: IncomingHttpHeaders): boolean =>
+  isGrpc(headers) && headers[':path']?.startsWith('/v1/') !== true;
 
 const ownScheduling = (): CallScheduling => ({
   scheduler: new WorkScheduler(nodeClock, nodeEventLoop),
