@@ -187,6 +187,17 @@ describe('the limits of the HTTP API', () => {
       expect(values().length).to.be.at.most(1);
     });
 
+    it('include those with an unknown Expect header, which is ignored as in HTTP/2', async () => {
+      server = await TestListener.start();
+      const request = `${postHead('expect: other', 'content-length: 1')}a`;
+      const raw = await server.raw(request);
+      await until(() => raw.statuses.length > 0);
+      expect([raw.statuses, values()]).to.deep.equal([[200], ['a']]);
+      server.onWrite = () => undefined;
+      raw.socket.write(request.repeat(MAX_PIPELINED + 1));
+      await raw.closed;
+    });
+
     it('give a running write no 400 for the malformed request behind it', async () => {
       server = await TestListener.start();
       server.onWrite = () => undefined;

@@ -44,6 +44,8 @@ export class Http1Server {
     this.#server
       .on('request', open(false))
       .on('checkContinue', open(true))
+      // Node would refuse an unknown expectation itself, outside the accounts and the limit on pipelining.
+      .on('checkExpectation', open(false))
       .on('clientError', (error, socket) => this.#reject(error, socket))
       .setTimeout(maxIdleMs >= MAX_TIMER_MS ? 0 : maxIdleMs, (socket: Socket) => {
         if (this.#connections.get(socket)?.waitsForClient !== false) socket.destroy();
