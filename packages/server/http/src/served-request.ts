@@ -133,6 +133,7 @@ export class ServedRequest implements ArrivingCall, BodyListener, ExchangeListen
 
   #makePlan(): Plan {
     const [exchange, { limits, origins }] = [this.#exchange, this.#context];
+    if (exchange.error !== undefined) throw exchange.error;
     this.#response.commonHeaders = origins.check(exchange);
     const endpoint = findEndpoint(exchange);
     this.#kind = endpoint.kind;

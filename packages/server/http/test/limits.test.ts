@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { until } from '../../../../test/eventually.ts';
 import { HTTP_VERSIONS } from '../../../../test/integration/http/http-client.ts';
 import { MAX_JSON_VALUES } from '../src/connect/json-size.ts';
-import { MAX_PIPELINED } from '../src/transport/http1-connection.ts';
+import { MAX_HEADER_COUNT, MAX_PIPELINED } from '../src/transport/http1-connection.ts';
 import { MAX_HEADER_BYTES } from '../src/transport/http1-server.ts';
 import { MIB, post, postHead, RECORDS, TestListener } from './test-listener.ts';
 
@@ -139,6 +139,18 @@ describe('the limits of the HTTP API', () => {
     expect([large, ambiguous, broken].map(({ statuses }) => statuses)).to.deep.equal([[431], [400], [400]]);
     expect(JSON.parse(broken.text.split('\r\n\r\n')[1]!)).to.have.keys('code', 'name', 'message', 'next');
     expect(values()).to.deep.equal([]);
+  });
+
+  it('refuse a request whose last headers or whose transfer coding would be ignored', async () => {
+    server = await TestListener.start();
+    const withHeaders = (count: number): string =>
+      `${postHead('content-length: 1', ...Array<string>(count - 3).fill('a: b'), 'idempotency-key: k')}a`;
+    const texts = [MAX_HEADER_COUNT, MAX_HEADER_COUNT + 1, 2_500].map(withHeaders);
+    texts.push(`${postHead('transfer-encoding: gzip, chunked')}${chunk('a')}${chunk('')}`);
+    const connections = await Promise.all(texts.map((text) => server.raw(text)));
+    await until(() => connections.every(({ statuses }) => statuses.length > 0));
+    expect(connections.flatMap(({ statuses }) => statuses)).to.deep.equal([200, 431, 431, 400]);
+    expect(server.writes.map(({ request }) => request.records[0]!.id)).to.deep.equal(['k']);
   });
 
   describe('for a request that is cut off', () => {

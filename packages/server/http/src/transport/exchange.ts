@@ -23,6 +23,8 @@ export interface Exchange extends Pick<
   /** The `host:port` under which the client knows the server. HTTP/1.0 may omit it. */
   readonly host: string | undefined;
   readonly headers: IncomingHttpHeaders;
+  /** Is set if the headers or the body would not be those that the client has sent. */
+  readonly error?: TidemarkError | undefined;
   /** The account has paid for the headers, and is closed with the exchange. */
   readonly memory: MemoryAccount;
   /** True if nothing can be sent any more. A body that ends after that may be incomplete. */

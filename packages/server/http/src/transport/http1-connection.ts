@@ -8,10 +8,13 @@ import { demandOrEnd, RESERVED_PARTS, type MemoryAccount, type NodeMemory } from
 import type { TidemarkError } from '@tidemark/core';
 import { chargeConnection, STATUS_MS, streamBytes, type HeldSession } from '@tidemark/grpc';
 import { normalizeIpAddress, TlsMemory, type PeerConnection } from '@tidemark/net';
+import { HttpError, invalidRequest, quoted } from '../errors.ts';
 import type { Exchange, ExchangeListener } from './exchange.ts';
 
 /** A connection is closed if its client sends more requests ahead of their responses. */
 export const MAX_PIPELINED = 16;
+/** Node has the same limit for HTTP/2. */
+export const MAX_HEADER_COUNT = 128;
 
 export class Http1Connection implements HeldSession {
   readonly socket: Socket;
@@ -123,6 +126,7 @@ class Http1Exchange implements Exchange {
   readonly target;
   readonly host;
   readonly headers;
+  readonly error;
   readonly connection;
   readonly session;
   readonly memory;
@@ -147,6 +151,7 @@ class Http1Exchange implements Exchange {
     this.target = request.url!;
     this.host = request.headers.host;
     this.headers = request.headers;
+    this.error = misreadRequest(request);
     this.connection = session.peer;
     this.session = session;
     this.memory = account.open({ end: (error) => this.#endForMemory(error) });
@@ -216,4 +221,17 @@ class Http1Exchange implements Exchange {
     this.memory.close();
     setTimeout(() => this.#isClosed || this.abort(), STATUS_MS).unref();
   }
+}
+
+/** Node accepts these requests, but drops their last headers, or leaves their body encoded. */
+function misreadRequest({ headers, rawHeaders }: IncomingMessage): TidemarkError | undefined {
+  if (rawHeaders.length > 2 * MAX_HEADER_COUNT) {
+    const text = `the request has more than ${MAX_HEADER_COUNT} headers; send fewer`;
+    return new HttpError(431, 'INVALID_REQUEST', text);
+  }
+  const { 'transfer-encoding': coding = 'chunked' } = headers;
+  if (coding.toLowerCase() === 'chunked') return undefined;
+  return invalidRequest(
+    `Transfer-Encoding is ${quoted(coding)}; use chunked, and Content-Encoding to compress`,
+  );
 }

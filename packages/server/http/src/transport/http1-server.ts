@@ -14,7 +14,7 @@ import type { SharedServing } from '@tidemark/grpc';
 import type { PeerConnection } from '@tidemark/net';
 import { errorReply, HttpError } from '../errors.ts';
 import type { Exchange } from './exchange.ts';
-import { Http1Connection } from './http1-connection.ts';
+import { Http1Connection, MAX_HEADER_COUNT } from './http1-connection.ts';
 
 /** The limit for the request line and the headers together. The price of a connection includes it. */
 export const MAX_HEADER_BYTES = 16 * 1024;
@@ -41,6 +41,8 @@ export class Http1Server {
       requestTimeout: 0,
       requireHostHeader: false,
     });
+    // Node keeps no more headers than this, and one must be left to show that there are too many.
+    this.#server.maxHeadersCount = MAX_HEADER_COUNT + 1;
     this.#server
       .on('request', open(false))
       .on('checkContinue', open(true))
