@@ -91,8 +91,12 @@ describe('the limits of the HTTP API', () => {
 
   it('refuse a body in tiny pieces', async () => {
     server = await TestListener.start();
-    const raw = await server.raw(`${CHUNKED}${chunk('x').repeat(2_000)}0\r\n\r\n`);
-    await until(() => raw.statuses.length > 0);
+    const raw = await server.raw(CHUNKED);
+    // Node 26 joins the chunks that it reads together, so each one gets a turn of its own.
+    while (raw.statuses.length === 0) {
+      raw.socket.write(chunk('x'));
+      await new Promise((resolve) => setImmediate(resolve));
+    }
     expect([raw.statuses, values()]).to.deep.equal([[400], []]);
   });
 
