@@ -52,6 +52,7 @@ export function splitBatch(
   const { attempts, rejections } = batch;
   for (const part of parts) {
     if (second !== undefined) Object.assign(part, { attempts, rejections });
+    part.isInDoubt = batch.isInDoubt;
     part.findCancelled();
   }
   return parts;

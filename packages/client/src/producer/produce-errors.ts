@@ -2,6 +2,7 @@
 // core and KIP-360. Pure.
 import type { ErrorName } from '@tidemark/core';
 import { errorTable } from '@tidemark/core';
+import { isMissingTopicError } from './outdated-batches.ts';
 
 export type ProduceErrorAction =
   /** The batch was stored earlier. Its offset is no longer known. */
@@ -34,7 +35,11 @@ export const isTransientRejection = (error: ErrorName): boolean =>
 export const isRejection = (error: ErrorName): boolean =>
   isTransientRejection(error) || isTooLarge(error) || error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
 
-const isTooLarge = (error: ErrorName): boolean =>
+/** Whether the error says that the attempt may have stored its batches. */
+export const isUnknownOutcome = (error: ErrorName): boolean =>
+  errorTable[error].retriable && !isRejection(error) && !isMissingTopicError(error);
+
+export const isTooLarge = (error: ErrorName): boolean =>
   error === 'MESSAGE_TOO_LARGE' || error === 'RECORD_LIST_TOO_LARGE';
 
 /**

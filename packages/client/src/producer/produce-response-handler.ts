@@ -18,7 +18,9 @@ import type { ProduceResponse } from './produce-connection.ts';
 import {
   classifyProduceError,
   isRejection,
+  isTooLarge,
   isTransientRejection,
+  isUnknownOutcome,
   type ProduceErrorAction,
 } from './produce-errors.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -169,7 +171,7 @@ export class ProduceResponseHandler {
     for (const each of [rest, ...later]) each.rejections += 1;
     queue.replace(batch, [rest]);
     for (const each of later) queue.reenqueue(each);
-    onSettled(rejected, undefined, TidemarkError.from(failed));
+    onSettled(rejected, undefined, finalError(rejected, TidemarkError.from(failed)));
     onReleased(rejected);
     onReleased(batch);
     onGivenBack(queue);
@@ -230,8 +232,11 @@ export class ProduceResponseHandler {
     retriable: boolean,
     atOnce = false,
   ): void {
+    // A transaction with a failed batch is aborted, so its errors leave no doubt.
+    const leavesDoubt = isUnknownOutcome(error.error) && this.#options.identity?.isTransactional !== true;
     for (const batch of batches) {
       batch.lastError = error;
+      batch.isInDoubt ||= leavesDoubt;
       if (isRejection(error.error)) batch.rejections += 1;
       else if (isMissingTopicError(error.error)) batch.misses += 1;
     }
@@ -323,11 +328,14 @@ export class ProduceResponseHandler {
 }
 
 /**
- * Returns the error to report for a failed batch. A rejection such as NOT_ENOUGH_REPLICAS promises that
- * nothing was stored, so it becomes REQUEST_TIMED_OUT unless the leader has rejected every attempt.
+ * Returns the error to report for a failed batch. A refusal such as NOT_ENOUGH_REPLICAS or a missing ACL
+ * promises that nothing was stored, so it becomes REQUEST_TIMED_OUT if an earlier attempt may have stored the
+ * batch. Only a batch that is too large keeps its error, because the leader then looks for that attempt.
  */
 export function finalError(batch: ProducerBatch, error: TidemarkError): TidemarkError {
-  if (!isTransientRejection(error.error) || !batch.mayBeStored) return error;
+  const name = error.error;
+  const isInDoubt = isTransientRejection(name) ? batch.mayBeStored : batch.isInDoubt;
+  if (!isInDoubt || isUnknownOutcome(name) || isTooLarge(name)) return error;
   const text = `${partitionName(batch.topic, batch.partition)}: an attempt may have been stored; the last error was: ${error.message}`;
   return new TidemarkError('REQUEST_TIMED_OUT', text, { cause: error });
 }

@@ -74,6 +74,8 @@ export class ProducerBatch implements BatchPosition {
   rejections = 0;
   /** Number of attempts whose broker did not have the topic. */
   misses = 0;
+  /** An attempt outside a transaction has ended with an unknown outcome. */
+  isInDoubt = false;
   /**
    * The topic's metadata at the time when the partition was chosen. Undefined for the parts of a batch that
    * was split after a broker rejected it.

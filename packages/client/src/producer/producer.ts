@@ -149,7 +149,7 @@ export class Producer<K = Bytes, V = Bytes> {
         requestTimeoutMs,
         retryBackoff,
         onReady,
-        onRefused: (error) => this.#undelivered.failBatches(({ topic }) => noProducerIdError(topic, error)),
+        onRefused: (error) => this.#failWithoutId(error),
       });
     }
     this.#sender = new ProducerSender({
@@ -207,7 +207,8 @@ export class Producer<K = Bytes, V = Bytes> {
    * transactional producer has no open transaction, INVALID_REQUEST after `close`, or an error such as
    * MESSAGE_TOO_LARGE, UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED. Rejects with
    * REQUEST_TIMED_OUT if the buffer stays full, or after `delivery.timeout.ms`; in the second case, the
-   * record may have been stored. After NOT_ENOUGH_REPLICAS, it was certainly not stored.
+   * record may have been stored. That error also replaces the refusal of a retry whose earlier attempt may
+   * have stored the record. After NOT_ENOUGH_REPLICAS, it was certainly not stored.
    */
   send(record: ProducerRecord<K, V>): Promise<Receipt>;
   /**
@@ -538,6 +539,10 @@ export class Producer<K = Bytes, V = Bytes> {
       this.#metrics.recordsFailed += batch.recordCount;
       if (batch.fail(error) < batch.recordCount) this.#onError(error);
     }
+  }
+
+  #failWithoutId(error: TidemarkError): void {
+    this.#undelivered.failBatches((batch) => finalError(batch, noProducerIdError(batch.topic, error)));
   }
 
   #released(batch: ProducerBatch): void {

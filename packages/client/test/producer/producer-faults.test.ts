@@ -454,7 +454,20 @@ describe('producer fault handling', () => {
     expect(log().values()).to.deep.equal(['before', 'after']);
   });
 
-  for (const refusal of ['NOT_ENOUGH_REPLICAS', 'THROTTLING_QUOTA_EXCEEDED'] as const) {
+  for (const refusal of ['INVALID_RECORD', 'TOPIC_AUTHORIZATION_FAILED'] as const) {
+    it(`reports ${refusal} only if no earlier attempt may have stored the record`, async () => {
+      inTurn('store-and-cut', refusal, 'NOT_ENOUGH_REPLICAS', refusal);
+      const producer = fixture.producer();
+      const stored = await rejection(producer.send({ topic: 'orders', value: 'a' }));
+      expect(stored.message)
+        .to.match(/^REQUEST_TIMED_OUT.*may have been stored/)
+        .and.contain(refusal);
+      expect((await rejection(producer.send({ topic: 'orders', value: 'b' }))).error).to.equal(refusal);
+      expect(log().values()).to.deep.equal(['a']);
+    });
+  }
+
+  for (const refusal of ['NOT_ENOUGH_REPLICAS', 'THROTTLING_QUOTA_EXCEEDED', 'UNKNOWN_TOPIC_ID'] as const) {
     it(`does not report ${refusal} for a record that an earlier attempt has stored`, async () => {
       inTurn('store-and-cut', refusal, refusal);
       const producer = fixture.producer({ config: { retries: 2, 'not.enough.replicas.timeout.ms': 0 } });
