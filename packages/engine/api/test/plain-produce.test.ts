@@ -1,6 +1,7 @@
 // ProduceRecords and ProduceRecordStream on three brokers: resuming, refusals, failovers and limits.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
 import type {
@@ -387,6 +388,25 @@ describe('ProduceRecords', () => {
       fixture.hosts[0]!.resume();
       await fixture.pause(500);
       expect(await cluster.values()).to.deep.equal(['a', 'b']);
+    },
+  );
+
+  scenario(
+    'does not refuse a record that was committed before its topic was deleted',
+    async (cluster, fixture) => {
+      await cluster.call(write(1, 'a'));
+      let isFrozen = false;
+      fixture.onCommitted((name) => {
+        if (name !== topic || isFrozen) return;
+        isFrozen = true;
+        fixture.hosts[1]!.pause();
+      });
+      const failed = failureOf(cluster.call(write(1, 'b')));
+      await fixture.until(() => isFrozen);
+      const brokers = [cluster.address(0)];
+      await new Admin({ ...fixture.main.options, brokers }).topics.delete(topic);
+      expect(await failed).to.match(/REQUEST_TIMED_OUT.*may have been stored.*was deleted/);
+      fixture.hosts[1]!.resume();
     },
   );
 

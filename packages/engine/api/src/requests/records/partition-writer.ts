@@ -150,9 +150,7 @@ export class PartitionWriter {
       onIdle?.();
     } else if (this.#stopped !== undefined) this.#interrupt(this.#stopped);
     else if (this.#context.metadata.image.topicById(topic.id) === undefined) {
-      // The topic was deleted with all its records, so it no longer matters whether an earlier attempt stored
-      // any.
-      this.#doubtCount = 0;
+      // Records that are in doubt stay so, because a consumer may have got them before the deletion.
       this.#interrupt(failure('UNKNOWN_TOPIC_ID', `topic ${topic.name} was deleted`));
     } else {
       this.#producer ??= this.#context.recordWriters.producers.borrow(this.#poolKey);
