@@ -13,8 +13,13 @@ import type { Exchange, ExchangeListener } from './exchange.ts';
 
 /** A connection is closed if its client sends more requests ahead of their responses. */
 export const MAX_PIPELINED = 16;
-/** Node has the same limit for HTTP/2. */
-export const MAX_HEADER_COUNT = 128;
+/** The limit for the request line and the headers together. */
+export const MAX_HEADER_BYTES = 16 * 1024;
+export const MAX_HEADER_COUNT = 100;
+/**
+ * Node keeps incomplete headers in the heap, and does not announce them. So every connection pays for them.
+ */
+const INCOMPLETE_HEADERS_BYTES = MAX_HEADER_BYTES + 2 * 1024;
 
 export class Http1Connection implements HeldSession {
   readonly socket: Socket;
@@ -38,7 +43,10 @@ export class Http1Connection implements HeldSession {
     this.#lingerMs = lingerMs;
     this.#account = memory.open(normalizeIpAddress(peer.remoteAddress), { end: () => this.abort() });
     socket.once('close', () => this.#close());
-    if (chargeConnection(this.#account)) TlsMemory.charge(socket, this.#account)?.limitWrites(socket);
+    const isPaid =
+      chargeConnection(this.#account) &&
+      demandOrEnd(this.#account, INCOMPLETE_HEADERS_BYTES, 0, RESERVED_PARTS.connection);
+    if (isPaid) TlsMemory.charge(socket, this.#account)?.limitWrites(socket);
   }
 
   get destroyed(): boolean {

@@ -14,10 +14,7 @@ import type { SharedServing } from '@tidemark/grpc';
 import type { PeerConnection } from '@tidemark/net';
 import { errorReply, HttpError } from '../errors.ts';
 import type { Exchange } from './exchange.ts';
-import { Http1Connection, MAX_HEADER_COUNT } from './http1-connection.ts';
-
-/** The limit for the request line and the headers together. The price of a connection includes it. */
-export const MAX_HEADER_BYTES = 16 * 1024;
+import { Http1Connection, MAX_HEADER_BYTES, MAX_HEADER_COUNT } from './http1-connection.ts';
 
 export class Http1Server {
   readonly #shared: SharedServing;
