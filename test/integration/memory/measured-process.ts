@@ -27,6 +27,7 @@ export class MeasuredProcess {
     const all = {
       listeners: listeners.map((name) => `${name}://127.0.0.1:0`).join(),
       'listener.security.protocol.map': `CLIENT_SECURE:${protocol},KAFKA_SECURE:${protocol}`,
+      'client.http.enable': 'true',
       ...settings,
     };
     const child = fork(new URL('measured-node.js', import.meta.url), [JSON.stringify(all)], {

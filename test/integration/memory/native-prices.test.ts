@@ -11,7 +11,15 @@ import { temporaryFolder } from '../../../packages/server/broker/test/harness.ts
 import { encoded } from '../../../packages/server/kafka/test/raw-client.ts';
 import { Authority } from '../certificates.ts';
 import { MeasuredProcess, type Measurement } from './measured-process.ts';
-import { ACCEPTED, ignore, openGrpcCalls, openKafkaCalls, type OpenCalls } from './open-calls.ts';
+import {
+  ACCEPTED,
+  http1Request,
+  ignore,
+  openGrpcCalls,
+  openHttp1Calls,
+  openKafkaCalls,
+  type OpenCalls,
+} from './open-calls.ts';
 import { methodOf, Scene } from './scene.ts';
 
 /**
@@ -50,8 +58,8 @@ describe('the prices of native memory @extended', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  function socketTo(listener: string): readonly Socket[] {
-    const options = { port: node.ports[listener]!, host: '127.0.0.1', ca, ALPNProtocols: ['h2'] };
+  function socketTo(listener: string, protocol = 'h2'): readonly Socket[] {
+    const options = { port: node.ports[listener]!, host: '127.0.0.1', ca, ALPNProtocols: [protocol] };
     return [
       (listener.endsWith('SECURE') ? connectTls(options) : connect(options)).setNoDelay().on('error', ignore),
     ];
@@ -81,6 +89,14 @@ describe('the prices of native memory @extended', () => {
   for (const listener of ['CLIENT', 'CLIENT_SECURE']) {
     it(`cover idle connections to ${listener}`, () =>
       expectCovered(200, () => openGrpcCalls(socketTo(listener), methodOf('Watch'), [{}])));
+
+    const overHttp1 = (text: string) => () => openHttp1Calls(socketTo(listener, 'http/1.1'), [text]);
+
+    it(`cover idle HTTP/1.1 connections to ${listener}`, () =>
+      expectCovered(200, overHttp1(http1Request('/tidemark.v1.AdminService/ListTopics', '{}'))));
+
+    it(`cover open event streams on ${listener}`, () =>
+      expectCovered(200, overHttp1(http1Request('/v1/topics/large/records?follow=true&start=latest'))));
   }
 
   it('cover what TLS keeps after a large response over gRPC', () => {

@@ -1,4 +1,4 @@
-// Opens many calls of either protocol, and reads their responses only when it is asked to.
+// Opens many calls of any protocol, and reads their responses only when it is asked to.
 
 import { connect as connectHttp2, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
@@ -89,7 +89,35 @@ export async function openKafkaCalls(
   };
 }
 
-/** In both protocols, the prefix of a message ends with its length. */
+/** Returns a request of HTTP/1.1. `missingBytes` of its body are announced, but left out. */
+export function http1Request(target: string, body?: string, headers = '', missingBytes = 0): string {
+  const head = `${target} HTTP/1.1\r\nhost: localhost\r\n${headers}`;
+  if (body === undefined) return `GET ${head}\r\n`;
+  return `POST ${head}content-type: application/json\r\ncontent-length: ${body.length + missingBytes}\r\n\r\n${body}`;
+}
+
+/** Sends one text on each socket. A call is accepted if its status is 200, unless it has an error event. */
+export async function openHttp1Calls(
+  sockets: readonly Socket[],
+  texts: readonly string[],
+): Promise<OpenCalls> {
+  await Promise.all(sockets.map((socket, at) => new Promise((resolve) => socket.write(texts[at]!, resolve))));
+  const outcome = (socket: Socket): Promise<string> =>
+    new Promise((resolve) => {
+      if (socket.destroyed) resolve('no response');
+      socket.on('close', () => resolve('no response'));
+      socket.once('data', (bytes: Buffer) => {
+        const text = bytes.toString('latin1', 0, 1_000);
+        resolve(text.startsWith('HTTP/1.1 200') && !text.includes('event: error') ? ACCEPTED : text);
+      });
+    });
+  return {
+    readOutcome: () => bestOf(sockets.map(outcome)),
+    close: () => sockets.forEach((socket) => socket.destroy()),
+  };
+}
+
+/** In gRPC and in Kafka's protocol, the prefix of a message ends with its length. */
 function firstMessage(stream: Readable, prefixBytes: number): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     let bytes = Buffer.alloc(0);

@@ -16,7 +16,16 @@ import { handlers } from '../../../packages/server/kafka/src/requests/index.ts';
 import { encoded } from '../../../packages/server/kafka/test/raw-client.ts';
 import { grpcRequest, kafkaRequest, PARTITION_COUNT, QUEUE, TOPIC, type Filling } from './filled-requests.ts';
 import { MeasuredProcess, type Measurement } from './measured-process.ts';
-import { ACCEPTED, encodeEach, ignore, openGrpcCalls, openKafkaCalls, type OpenCalls } from './open-calls.ts';
+import {
+  ACCEPTED,
+  encodeEach,
+  http1Request,
+  ignore,
+  openGrpcCalls,
+  openHttp1Calls,
+  openKafkaCalls,
+  type OpenCalls,
+} from './open-calls.ts';
 import { methodOf, Scene } from './scene.ts';
 import { VALID_GRPC_REQUESTS, type ValidRequest } from './valid-grpc-requests.ts';
 import { VALID_KAFKA_REQUESTS } from './valid-kafka-requests.ts';
@@ -69,6 +78,32 @@ const OPENINGS: Readonly<Record<string, (filling: Filling, at: number) => object
       maxCount: 1,
     })),
   }),
+};
+
+const RECORDS = `/v1/topics/${TOPIC}/records`;
+const headerLines = (length: number, valueBytes: number): string =>
+  Array.from({ length }, (_, at) => `h${at}:${'v'.repeat(valueBytes)}\r\n`).join('');
+const MANY_RECORDS = JSON.stringify({
+  topic: TOPIC,
+  records: Array.from({ length: 900 }, () => ({ key: 'AAAA' })),
+});
+
+/** The number of HTTP/1.1 connections, what each sends, and whether that is a complete and valid request. */
+const HTTP1_LOADS: Readonly<Record<string, readonly [count: number, text: string, isValid: boolean]>> = {
+  writes: [300, http1Request(`${RECORDS}?key=a`, 'x'), true],
+  'writes with many headers': [50, http1Request(RECORDS, 'x', headerLines(95, 160)), true],
+  'writes with many parameters': [50, http1Request(`${RECORDS}?${'header=a:&'.repeat(1_500)}`, 'x'), true],
+  'pipelined writes': [50, http1Request(RECORDS, 'x').repeat(15), true],
+  'many incomplete headers': [300, `GET / HTTP/1.1\r\n${headerLines(1_500, 2)}`, false],
+  'long incomplete headers': [300, `GET / HTTP/1.1\r\n${headerLines(126, 124)}`, false],
+  'incomplete bodies': [300, http1Request(RECORDS, 'x', '', 1), false],
+  "calls with Connect's JSON": [
+    20,
+    http1Request('/tidemark.v1.RecordService/ProduceRecords', MANY_RECORDS),
+    true,
+  ],
+  'event streams of records': [200, http1Request(`${RECORDS}?follow=true&start=latest`), true],
+  'event streams of jobs': [200, http1Request(`/v1/queues/${QUEUE}/events`), true],
 };
 
 interface Calls {
@@ -269,6 +304,33 @@ describe('the prices of calls @extended', () => {
       })),
       ...(await findFaults('Kafka connections', { open: overKafka, requests: () => [] })),
     ]).to.deep.equal([]);
+  });
+
+  const overHttp1 = (count: number, text: string, mustBeAccepted: boolean): Calls => ({
+    open: () =>
+      openHttp1Calls(
+        socketsTo('CLIENT', count),
+        times(count, () => text),
+      ),
+    requests: () => [],
+    mustBeAccepted,
+  });
+
+  for (const [label, load] of Object.entries(HTTP1_LOADS)) {
+    it(`cover ${label} over HTTP/1.1`, async () => {
+      expect(await findFaults(label, overHttp1(...load))).to.deep.equal([]);
+    });
+  }
+
+  it('cover unread events over HTTP/1.1', async () => {
+    const { name: topic } = await scene.topic();
+    // The buffers of the kernel hold a few megabytes for each connection.
+    const records = times(900, () => ({ value: Buffer.alloc(1_000, '"') }));
+    for (let at = 0; at < 8; at++) await scene.call('ProduceRecords', { topic, records });
+    const calls = overHttp1(10, http1Request(`/v1/topics/${topic}/records`), true);
+    expect(await findFaults('unread events', { ...calls, minChargedBytes: 10 * 20 * 1024 })).to.deep.equal(
+      [],
+    );
   });
 
   for (const method of methodSchemas()) {
