@@ -10,7 +10,7 @@ await runProgram({
     compose: () => import('./deploy/compose/scenario.js'),
     differential: () => import('../packages/server/kafka/test/differential/suite.ts'),
     'follower-reads': () => import('./follower-reads/scenario.ts'),
-    fuzz: () => import('../packages/server/kafka/test/fuzz.ts'),
+    fuzz: () => import('./fuzz.ts'),
     'grpc-pipeline': () => import('./deploy/grpc-pipeline/scenario.js'),
     hosts: () => import('./deploy/hosts/scenario.js'),
     kubernetes: () => import('./deploy/kubernetes/scenario.js'),

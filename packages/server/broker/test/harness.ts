@@ -89,7 +89,7 @@ export class TestBroker {
   static async start(
     settings: Readonly<Record<string, string>> = {},
     folder: string = temporaryFolder(),
-    options: Pick<BrokerOptions, 'constants' | 'diskAt' | 'tracer'> = {},
+    options: Partial<Pick<BrokerOptions, 'constants' | 'diskAt' | 'log' | 'tracer'>> = {},
   ): Promise<TestBroker> {
     const config = testConfig(folder, settings);
     return new TestBroker(folder, await startBroker({ config, log: silent, ...options }));

@@ -16,6 +16,7 @@ interface Field {
 
 interface Message {
   readonly field: readonly Field[];
+  readonly options?: { readonly mapEntry?: boolean } | null;
   readonly nestedType: readonly (Message & { readonly name: string })[];
 }
 
@@ -58,6 +59,8 @@ export function requestTypeOf(path: string): string {
   return type;
 }
 
+const isRepeated = ({ label }: Field): boolean => label === 'LABEL_REPEATED' || label === 3;
+
 function fieldsOf(type: string): readonly Field[] {
   const message = messages.get(type);
   if (message === undefined) throw new RangeError(`there is no message ${type}`);
@@ -98,6 +101,7 @@ const TEXTS = [
   '__proto__',
   '*',
 ];
+const WRONG_JSON = [null, true, 1.5, 1e308, '1', 'x', '\ud800', [], [null], {}, { unknown: 1 }];
 
 export class RandomRequest {
   readonly #chance: () => number;
@@ -112,6 +116,20 @@ export class RandomRequest {
   of(type: string): Buffer {
     const bytes = this.#message(type, 0);
     return this.#chance() < 0.25 ? this.#mutated(bytes) : bytes;
+  }
+
+  /** Returns a request in Protobuf's JSON mapping. A few values have a wrong type. */
+  jsonOf(type: string, depth = 0): object {
+    const json: Record<string, unknown> = {};
+    // Half of the fields are left out, because many exclude each other.
+    for (const field of fieldsOf(type).filter(({ number }) => number === 1 || this.#chance() < 0.5)) {
+      const values = Array.from({ length: this.#count(field, depth) }, () => this.#json(field, type, depth));
+      if (messages.get(inScope(field.typeName, type))?.options?.mapEntry === true) {
+        const entries = values as readonly ({ key?: string; value?: unknown } | null)[];
+        json[field.name] = Object.fromEntries(entries.map((entry) => [entry?.key, entry?.value]));
+      } else json[field.name] = isRepeated(field) ? values : values[0];
+    }
+    return json;
   }
 
   /** Random bytes. */
@@ -136,9 +154,8 @@ export class RandomRequest {
     return Buffer.concat(parts);
   }
 
-  #count({ label }: Field, depth: number): number {
-    const isRepeated = label === 'LABEL_REPEATED' || label === 3;
-    if (!isRepeated) return this.#chance() < 0.75 ? 1 : 0;
+  #count(field: Field, depth: number): number {
+    if (!isRepeated(field)) return this.#chance() < 0.75 ? 1 : 0;
     if (depth > 0) return this.#below(4);
     return this.#pick([0, 1, 1, 1, 2, 3, 20]);
   }
@@ -168,6 +185,28 @@ export class RandomRequest {
         return varintField(number, this.#usual(name) ?? this.#pick(LONGS));
       default:
         throw new RangeError(`a field of type ${kind}`);
+    }
+  }
+
+  #json({ name, type, typeName }: Field, scope: string, depth: number): unknown {
+    if (this.#chance() < 0.01) return this.#pick(WRONG_JSON);
+    switch (String(type).replace('TYPE_', '')) {
+      case 'STRING':
+        return this.#text(name);
+      case 'BYTES':
+        return (this.#chance() < 0.7 ? this.#pick(this.#names.bytes) : this.noise()).toString('base64');
+      case 'MESSAGE':
+        return this.jsonOf(inScope(typeName, scope), depth + 1);
+      case 'DOUBLE':
+        return String(this.#pick(DOUBLES));
+      case 'BOOL':
+        return this.#chance() < 0.5;
+      case 'ENUM':
+        return this.#below(5);
+      case 'INT64':
+        return String(this.#usual(name) ?? this.#pick(LONGS));
+      default:
+        return Number(this.#usual(name) ?? this.#pick(INTS));
     }
   }
 
