@@ -115,7 +115,7 @@ export class CaseSender {
     const tap = new Duplex({ read: ignore, write: (_, __, done) => done() });
     const [onData, onClose] = [(piece: Buffer) => tap.push(piece), () => tap.push(null)];
     socket.on('data', onData).on('close', onClose).write(bytes);
-    let isReusable = false;
+    let isReusable = false as boolean;
     const outcome = await within(patienceMs, (resolve) => {
       const options = { method, createConnection: () => tap };
       const parser = httpRequest(options, (response) => {

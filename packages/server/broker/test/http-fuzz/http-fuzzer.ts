@@ -4,7 +4,7 @@
 import { expect } from 'chai';
 import { createLogger, NodeClock } from '@tidemark/broker';
 import { eventually } from '../../../../../test/eventually.ts';
-import { HTTP_ENABLED, HttpClient, type Json } from '../../../../../test/integration/http/http-client.ts';
+import { HTTP_ENABLED, HttpClient } from '../../../../../test/integration/http/http-client.ts';
 import { TestBroker } from '../harness.ts';
 import { CaseSender, http1Bytes, http2Frames, type Received } from './case-sender.ts';
 import { MARKER, RandomHttp, TOPIC, type HttpCase } from './random-http.ts';
@@ -19,6 +19,8 @@ const DEADLINE_MS = 120_000;
 
 /** The number of responses by status, and of requests without one as `none`. */
 export type StatusCounts = Record<string, number>;
+
+type Fields = Readonly<Record<string, unknown>>;
 
 /** The records that a write may have left. */
 interface Expectation {
@@ -151,8 +153,8 @@ function faultIn(
   const errorEvent = /^event: error\n(?:id: .*\n)?data: (.*)$/m.exec(text)?.[1];
   if (errorEvent === undefined && (status < 400 || method === 'HEAD')) return undefined;
   if (errorEvent === undefined && type !== 'application/json') return 'the error is not JSON';
-  const error = JSON.parse(errorEvent ?? text) as Json;
-  if (error.name === 'UNKNOWN_SERVER_ERROR') return 'the error is internal';
+  const error = JSON.parse(errorEvent ?? text) as Fields;
+  if (error['name'] === 'UNKNOWN_SERVER_ERROR') return 'the error is internal';
   const lacking = ['name', 'message', 'next'].find(
     (field) => typeof error[field] !== 'string' || error[field] === '',
   );
@@ -167,16 +169,17 @@ function allowedCopies(
   if (received.status >= 400) return { min: 0, max: 0 };
   // The damage may have hit the marker.
   if (damaged !== undefined) return { min: 0, max: 1 };
-  if (method !== 'POST' || (JSON.parse(received.text) as Json).duplicate === true) return { min: 0, max: 0 };
+  if (method !== 'POST' || (JSON.parse(received.text) as Fields)['duplicate'] === true)
+    return { min: 0, max: 0 };
   // A record that is not due yet cannot be read, and a retry of a job gets the response of its first attempt.
   const mayBeRetry = target.includes('/jobs') && headers.some(([name]) => name === 'idempotency-key');
   return { min: mayBeRetry || /[?&](delay|at|debounce)=/.test(target) ? 0 : 1, max: 1 };
 }
 
 async function storedMarkers(client: HttpClient): Promise<ReadonlyMap<string, number>> {
-  const { queues } = (await client.call('AdminService/ListQueues', {})).json as { queues: Json[] };
+  const { queues } = (await client.call('AdminService/ListQueues', {})).json as { queues: Fields[] };
   const copies = new Map<string, number>();
-  for (const topic of new Set([TOPIC, 't', ...queues.map((queue) => String(queue.queue))])) {
+  for (const topic of new Set([TOPIC, 't', ...queues.map((queue) => String(queue['queue']))])) {
     const { text } = await client.request(`/v1/topics/${topic}/records`);
     for (const [marker] of text.matchAll(MARKER)) copies.set(marker, (copies.get(marker) ?? 0) + 1);
   }
