@@ -65,7 +65,12 @@ describe('the prices of native memory @extended', () => {
     ];
   }
 
-  async function expectCovered(count: number, open: () => Promise<OpenCalls>): Promise<void> {
+  /** Unless `mayBeFree`, a round without growth shows only that freed memory was reused. */
+  async function expectCovered(
+    count: number,
+    open: () => Promise<OpenCalls>,
+    mayBeFree = false,
+  ): Promise<void> {
     const rounds: string[] = [];
     let before: Measurement | undefined;
     while (rounds.length < MAX_ROUNDS) {
@@ -79,7 +84,7 @@ describe('the prices of native memory @extended', () => {
         const chargedKib = ((after.chargedBufferBytes - before.chargedBufferBytes) / count) >> 10;
         rounds.push(`${nativeKib} KiB for each connection, ${chargedKib} KiB charged`);
         if (process.env['PRICES'] === 'show') process.stdout.write(`${rounds.at(-1)}\n`);
-        if (nativeKib > 0 && nativeKib <= chargedKib) return;
+        if ((nativeKib > 0 || mayBeFree) && nativeKib <= chargedKib) return;
       }
       before = after;
     }
@@ -90,13 +95,19 @@ describe('the prices of native memory @extended', () => {
     it(`cover idle connections to ${listener}`, () =>
       expectCovered(200, () => openGrpcCalls(socketTo(listener), methodOf('Watch'), [{}])));
 
+    // Without TLS, an HTTP/1.1 connection has too little native memory to be measured in every round.
+    const mayBeFree = listener === 'CLIENT';
     const overHttp1 = (text: string) => () => openHttp1Calls(socketTo(listener, 'http/1.1'), [text]);
 
     it(`cover idle HTTP/1.1 connections to ${listener}`, () =>
-      expectCovered(200, overHttp1(http1Request('/tidemark.v1.AdminService/ListTopics', '{}'))));
+      expectCovered(200, overHttp1(http1Request('/tidemark.v1.AdminService/ListTopics', '{}')), mayBeFree));
 
     it(`cover open event streams on ${listener}`, () =>
-      expectCovered(200, overHttp1(http1Request('/v1/topics/large/records?follow=true&start=latest'))));
+      expectCovered(
+        200,
+        overHttp1(http1Request('/v1/topics/large/records?follow=true&start=latest')),
+        mayBeFree,
+      ));
   }
 
   it('cover what TLS keeps after a large response over gRPC', () => {
