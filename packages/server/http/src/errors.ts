@@ -4,7 +4,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import { status as codes } from '@grpc/grpc-js';
 import { ThrottledError, TidemarkError, type ErrorName } from '@tidemark/core';
-import { errorDetails, shorten, statusCodeOf } from '@tidemark/grpc';
+import { errorDetails, REFUSALS, shorten, statusCodeOf } from '@tidemark/grpc';
 
 /** What a request does, which decides how its errors are reported. */
 export type RequestKind = 'connect' | 'events' | 'read' | 'write';
@@ -128,7 +128,15 @@ export function errorJson(error: TidemarkError, kind: RequestKind): string {
   });
 }
 
-export function errorReply(error: TidemarkError, kind: RequestKind): Reply {
+/** An overloaded node refuses most requests, so it builds those responses only once. */
+const REFUSED_WRITES: ReadonlyMap<TidemarkError, Reply> = new Map(
+  REFUSALS.map((error) => [error, buildReply(error, 'write')]),
+);
+
+export const errorReply = (error: TidemarkError, kind: RequestKind): Reply =>
+  (kind === 'write' ? REFUSED_WRITES.get(error) : undefined) ?? buildReply(error, kind);
+
+function buildReply(error: TidemarkError, kind: RequestKind): Reply {
   const status = statusOf(error, kind);
   return { status, headers: errorHeaders(error, status), body: Buffer.from(`${errorJson(error, kind)}\n`) };
 }

@@ -140,7 +140,7 @@ class Http1Exchange implements Exchange {
   readonly memory;
   readonly isMultiplexed = false;
   /** A response is written to the socket at once. */
-  readonly responsePart = 1 / 2;
+  readonly responsePart = 1 / 4;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #expectsContinue: boolean;

@@ -18,7 +18,8 @@ export class Http2Exchange implements Exchange {
   readonly session;
   readonly memory;
   readonly isMultiplexed = true;
-  readonly responsePart = 1 / 4;
+  /** Unlike a gRPC call, a request is parsed and its body is read before it can be refused. */
+  readonly responsePart = 1 / 10;
   readonly #stream: ServerHttp2Stream;
   readonly #callMemory: CallMemory;
   readonly #lingerMs: number;
