@@ -3,7 +3,7 @@ import type { Cell } from './cell.ts';
 
 export interface MeasuredSystem {
   readonly name: string;
-  /** Bootstrap servers for Tidemark's own client. Undefined for other systems. */
+  /** Bootstrap servers for the system's own protocol. Undefined for Kafka. */
   readonly servers?: string;
   /** Bootstrap servers for Kafka clients. Undefined without a Kafka listener. */
   readonly kafkaServers: string | undefined;

@@ -53,13 +53,22 @@ describe('options of the stream benchmark', () => {
     const clients = (...args: string[]) =>
       systemPlans(parseStreamOptions(args)).map((plan) => plan.clients.join());
     expect(clients()).to.deep.equal([
-      'franz-go,grpc,go,node,python,aiokafka,confluent-kafka',
+      'franz-go,grpc,http,http2,go,node,python,aiokafka,confluent-kafka',
       'franz-go,kafkajs',
       'franz-go,kafkajs',
     ]);
     expect(clients('--loads', 'handlers-ids')).to.deep.equal(['grpc,go']);
-    expect(clients('--identities')).to.deep.equal(['franz-go,grpc,go']);
-    expect(() => clients('--tls', '--clients', 'node')).to.throw('only franz-go, grpc, go');
+    expect(clients('--identities')).to.deep.equal(['franz-go,grpc,http,http2,go']);
+    expect(() => clients('--tls', '--clients', 'node')).to.throw('only franz-go, grpc, http, http2, go');
+  });
+
+  it('measure HTTP only with builds that have it, and etcd only on the local disk', () => {
+    const clients = (...args: string[]) =>
+      systemPlans(parseStreamOptions(['--clients', 'grpc,http,etcd', ...args])).map((plan) =>
+        plan.clients.join(),
+      );
+    expect(clients('--disk', 'local', '--before', 'earlier')).to.deep.equal(['grpc,http', 'grpc', 'etcd']);
+    expect(() => clients()).to.throw('etcd needs --disk local');
   });
 
   it('run replay directly after bulk, and reject it without bulk', () => {

@@ -1,5 +1,5 @@
-// Runs one load over Kafka's protocol or plain gRPC, and prints one line of JSON. With -calls or -hold, it
-// answers lines of input instead.
+// Runs one load over Kafka's protocol, plain gRPC or HTTP, and prints one line of JSON. With -calls or -hold,
+// it answers lines of input instead.
 // The Go clients need little CPU, so that most of a small machine is left for the brokers.
 package main
 
@@ -17,6 +17,7 @@ var (
 	load        = flag.String("load", "bulk", "one of the loads in src/streams/clients.ts")
 	grpcServers = flag.String("grpc", "", "run the load over plain gRPC on these addresses, separated by commas")
 	library     = flag.Bool("library", false, "with -grpc, use the library in clients/go instead of plain stubs")
+	httpApi     = flag.String("http", "", "with -grpc, post to those addresses instead: http, http2 or etcd")
 	pids        = flag.String("pids", "", "processes of the brokers, separated by spaces")
 	authority   = flag.String("tls", "", "PEM file with the brokers' self-signed certificate and its key")
 	identities  = flag.Bool("identities", false, "each client has its own certificate, and so its own principal")
@@ -51,6 +52,10 @@ func must(err error) {
 func main() {
 	flag.Parse()
 	log.SetFlags(0)
+	if *httpApi != "" {
+		must(json.NewEncoder(os.Stdout).Encode(runHttpLoad(*load, *httpApi)))
+		return
+	}
 	client := connect()
 	switch {
 	case *remove:

@@ -42,10 +42,22 @@ const BASE_LOADS = LOADS.filter((load) => baseLoad(load) === load);
 const without = (loads: readonly Load[], ...left: readonly Load[]): readonly Load[] =>
   loads.filter((load) => !left.includes(baseLoad(load)));
 const NODE_LOADS = without(BASE_LOADS, 'lz4', 'quiet', 'jobs');
+const HTTP_LOADS: readonly Load[] = ['handlers', 'services'];
 
 /** These clients are in `load/python`. */
 export const PYTHON_CLIENTS = ['python', 'aiokafka', 'confluent-kafka'] as const;
-export const CLIENT_NAMES = ['franz-go', 'grpc', 'go', 'node', 'kafkajs', ...PYTHON_CLIENTS] as const;
+/** These clients use Tidemark's HTTP API. */
+export const HTTP_CLIENTS = ['http', 'http2'] as const;
+export const CLIENT_NAMES = [
+  'franz-go',
+  'grpc',
+  ...HTTP_CLIENTS,
+  'go',
+  'node',
+  'kafkajs',
+  ...PYTHON_CLIENTS,
+  'etcd',
+] as const;
 export type Client = (typeof CLIENT_NAMES)[number];
 
 interface ClientDescription {
@@ -58,6 +70,8 @@ interface ClientDescription {
 export const CLIENTS: Readonly<Record<Client, ClientDescription>> = {
   'franz-go': { label: 'Kafka client (franz-go)', isGo: true, loads: without(BASE_LOADS, 'jobs') },
   grpc: { label: 'plain gRPC (Go stubs)', isGo: true, loads: without(LOADS, 'lz4') },
+  http: { label: 'HTTP/1.1 (Go)', isGo: true, loads: HTTP_LOADS },
+  http2: { label: 'HTTP/2 (Go)', isGo: true, loads: HTTP_LOADS },
   // The library gives every single record an ID.
   go: {
     label: 'Go library',
@@ -69,4 +83,5 @@ export const CLIENTS: Readonly<Record<Client, ClientDescription>> = {
   python: { label: 'Python library', isGo: false, loads: ['bulk', 'replay', 'replay-group'] },
   aiokafka: { label: 'Kafka client (aiokafka)', isGo: false, loads: ['bulk', 'replay'] },
   'confluent-kafka': { label: 'Kafka client (confluent-kafka)', isGo: false, loads: ['bulk', 'replay'] },
+  etcd: { label: 'JSON gateway (Go)', isGo: true, loads: HTTP_LOADS },
 };

@@ -1,9 +1,10 @@
 // Runs the loads of one client against one system. The Go program manages the topics for all clients.
 import { familyOf, familyUsage, messageOf, type SlowDisk } from '@tidemark/harness';
 import { outputOf } from '../child.ts';
+import type { EtcdSystem } from '../etcd-system.ts';
 import { Application } from '../side-by-side/application.ts';
 import type { MeasuredSystem } from '../system.ts';
-import { CLIENTS, PYTHON_CLIENTS, type Client, type Workload } from './clients.ts';
+import { CLIENTS, HTTP_CLIENTS, PYTHON_CLIENTS, type Client, type Workload } from './clients.ts';
 import { untilIdle } from './idle.ts';
 import { buildWithLibraryOf, runLoadProgram } from './load-program.ts';
 import type { LoadRequest } from './node/application-process.ts';
@@ -64,6 +65,8 @@ export function loadTarget(
     ...(client === 'go' ? [`-grpc=${servers}`, '-library'] : []),
     ...loadProgramTlsFlags(options),
   ];
+  const isHttp = client === 'etcd' || HTTP_CLIENTS.some((each) => each === client);
+  const overHttp = isHttp ? [`-grpc=${servers}`, `-http=${client}`] : [];
   let program: Promise<string> | undefined;
   const call = async (
     topic: string,
@@ -80,7 +83,12 @@ export function loadTarget(
     );
   };
   const goLoads: RunLoad = async (topic, { load, partitions }, seconds) => {
-    const flags = [`-load=${load}`, `-seconds=${seconds}`, `-pids=${pids.flatMap(familyOf).join(' ')}`];
+    const flags = [
+      ...overHttp,
+      `-load=${load}`,
+      `-seconds=${seconds}`,
+      `-pids=${pids.flatMap(familyOf).join(' ')}`,
+    ];
     return JSON.parse(await call(topic, partitions, flags, seconds)) as Omit<Figures, 'rssBytes'>;
   };
   const runLoad = CLIENTS[client].isGo
@@ -88,13 +96,14 @@ export function loadTarget(
     : PYTHON_CLIENTS.some((each) => each === client)
       ? pythonLoads(system, { client, checkout }, options, GRACE_MS)
       : nodeLoads(system, client === 'kafkajs' ? client : { checkout }, options);
+  // etcd has no topics, so only its health is checked.
+  const manage = async (topic: string, partitions: number, ...flags: readonly string[]): Promise<void> => {
+    await (client === 'etcd' ? (system as EtcdSystem).untilHealthy() : call(topic, partitions, flags));
+  };
   return {
-    createTopic: async (topic, partitions, stableMs) => {
-      await call(topic, partitions, ['-create', `-stable=${stableMs}ms`]);
-    },
-    deleteTopic: async (topic, partitions) => {
-      await call(topic, partitions, ['-delete']);
-    },
+    createTopic: (topic, partitions, stableMs) =>
+      manage(topic, partitions, '-create', `-stable=${stableMs}ms`),
+    deleteTopic: (topic, partitions) => manage(topic, partitions, '-delete'),
     checkRunning: () => system.checkRunning(),
     measure: async (topic, workload, seconds) => {
       // This load must not pay for the previous one, or for the creation of its topic.
@@ -102,7 +111,7 @@ export function loadTarget(
       await outputOf('sync', [], GRACE_MS);
       const figures = await runLoad(topic, workload, seconds);
       const rssBytes = Math.max(...pids.map((pid) => familyUsage(pid).rssBytes)) / brokersPerHost;
-      const problem = await call(topic, workload.partitions, ['-check']).then(() => undefined, messageOf);
+      const problem = await manage(topic, workload.partitions, '-check').then(() => undefined, messageOf);
       return { figures: { ...figures, rssBytes }, problem };
     },
   };

@@ -88,7 +88,9 @@ export function resolveStreamOptions({
   ...values
 }: OptionValues<typeof STREAM_OPTIONS>) {
   const tls = values.tls || values.identities;
-  const possibleClients = CLIENT_NAMES.filter((client) => !tls || CLIENTS[client].isGo);
+  const possibleClients = CLIENT_NAMES.filter(
+    (client) => !tls || (CLIENTS[client].isGo && client !== 'etcd'),
+  );
   const defaults =
     values.hostBrokers === undefined
       ? { brokers: 3, loads: LOADS, clients: possibleClients }
@@ -96,6 +98,10 @@ export function resolveStreamOptions({
   const clients: readonly Client[] = values.clients ?? defaults.clients;
   if (clients.some((client) => !possibleClients.includes(client)))
     throw new UsageError(`--clients: only ${possibleClients.join(', ')} are measured with TLS`);
+  if (values.clients?.includes('etcd') === true && values.disk !== 'local')
+    throw new UsageError(
+      '--clients: etcd needs --disk local, because the cloud disk cannot slow a Go program',
+    );
   if (values.sticky && values.keys)
     throw new UsageError('--sticky needs --no-keys, because a key decides the partition');
   if (set.some((text) => text.startsWith('flush.policy=')))

@@ -1,10 +1,13 @@
 // The systems that the options select, with their names and settings.
 import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { startEtcd } from '../etcd-system.ts';
 import { KAFKA_VERSION, requireKafka } from '../kafka-jars.ts';
 import { startKafka } from '../kafka-system.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
-import { CLIENTS, PYTHON_CLIENTS, type Client } from './clients.ts';
+import { CLIENTS, HTTP_CLIENTS, PYTHON_CLIENTS, type Client } from './clients.ts';
 import type { StreamOptions } from './options.ts';
 import { BUILD_NAMES } from './results.ts';
 import { brokerTlsSettings } from './tls.ts';
@@ -60,18 +63,29 @@ function tidemarkPlans(options: StreamOptions): readonly SystemPlan[] {
   return builds.flatMap(({ label, ...build }) =>
     (hostBrokers ?? [1]).map((brokersPerHost) => {
       const host = hostBrokers === undefined ? [] : [`host.brokers=${brokersPerHost}`];
+      // An earlier build may lack the HTTP API, and would then refuse its setting.
+      const hasHttp = build.before === undefined || existsSync(join(build.before, 'packages/server/http'));
+      const httpClients = selectClients(options, hasHttp ? HTTP_CLIENTS : []);
       const settings = [
         ...commonSettings(options),
         `flush.policy=${fsync ? 'ack' : 'os'}`,
         'logging.level=error',
         ...host,
+        ...(httpClients.length > 0 ? ['client.http.enable=true'] : []),
         ...brokerTlsSettings(options),
         ...options.settings,
       ];
       return {
         name: [label, ...host].join(', '),
         brokersPerHost,
-        clients: selectClients(options, ['franz-go', 'grpc', 'go', 'node', ...PYTHON_CLIENTS]),
+        clients: selectClients(options, [
+          'franz-go',
+          'grpc',
+          ...httpClients,
+          'go',
+          'node',
+          ...PYTHON_CLIENTS,
+        ]),
         checkout: build.before,
         maxWarmSeconds: options.warmTidemark,
         flush: fsync ? 'always' : 'never',
@@ -112,10 +126,22 @@ function kafkaPlans(options: StreamOptions): readonly SystemPlan[] {
   return options.fsync ? [defaults, synced] : [defaults];
 }
 
+/** A Go program makes its system calls without the C library, so the cloud disk would not slow etcd. */
+function etcdPlans(options: StreamOptions): readonly SystemPlan[] {
+  const plan: SystemPlan = {
+    name: 'etcd',
+    brokersPerHost: 1,
+    clients: selectClients(options, ['etcd']),
+    flush: 'always',
+    maxWarmSeconds: options.warmTidemark,
+    start: () => startEtcd(options.brokers, MAX_SECONDS),
+  };
+  return options.disk === 'local' ? [plan] : [];
+}
+
 export function systemPlans(options: StreamOptions): readonly SystemPlan[] {
-  const plans = [...tidemarkPlans(options), ...(options.kafka ? kafkaPlans(options) : [])].filter(
-    ({ clients }) => clients.length > 0,
-  );
+  const others = options.kafka ? [...kafkaPlans(options), ...etcdPlans(options)] : [];
+  const plans = [...tidemarkPlans(options), ...others].filter(({ clients }) => clients.length > 0);
   return plans.map((plan, at) => {
     const earlier = plans.slice(0, at).filter(({ name }) => name === plan.name).length;
     return earlier === 0 ? plan : { ...plan, name: `${plan.name} (${earlier + 1})` };
