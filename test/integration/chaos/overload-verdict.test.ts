@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import type { Tally } from '@tidemark/bench';
 import {
+  missedInAudit,
   missedInRestart,
   missedUnderOverload,
   shortfall,
@@ -38,6 +39,15 @@ const JUST_ENOUGH: OverloadOutcome = {
 
 describe('the verdict of the overload test', () => {
   const missed = (changes: Partial<OverloadOutcome>) => missedUnderOverload({ ...JUST_ENOUGH, ...changes });
+
+  it('requires a record for each write with status 200, and none for a refused one', () => {
+    const audit = { acknowledged: 10, refused: 5, unknown: 2, missing: 0, unexpected: 0 };
+    expect(missedInAudit(audit)).to.deep.equal([]);
+    expect(missedInAudit({ ...audit, missing: 1, unexpected: 2 })).to.deep.equal([
+      '1 of 10 writes with status 200 have no record',
+      'records that were refused or stored twice: 2',
+    ]);
+  });
 
   it('requires 0.8 of the capacity at twice the capacity, and 0.5 at five times', () => {
     expect(missed({})).to.deep.equal([]);

@@ -7,6 +7,7 @@ import {
   inLoop,
   offeredRate,
   successRate,
+  type AuditedGenerator,
   type Generator,
   type HeldStreams,
   type Phase,
@@ -16,7 +17,13 @@ import { print } from '@tidemark/harness';
 import { eventually } from '../../../test/eventually.ts';
 import { CALL_LOADS, type CallLoadName } from './loads.ts';
 import { PATIENCE_MS, perNode, printCounts, type NodeFigures, type Trial } from './trial.ts';
-import { LIGHT_DEADLINE_MS, missedUnderOverload, shortfall, type OverloadOutcome } from './verdict.ts';
+import {
+  LIGHT_DEADLINE_MS,
+  missedInAudit,
+  missedUnderOverload,
+  shortfall,
+  type OverloadOutcome,
+} from './verdict.ts';
 
 const NODE_GENERATOR = fileURLToPath(new URL('node-generator.ts', import.meta.url));
 const [HEAVY_TOPIC, LIGHT_TOPIC] = ['heavy', 'light'];
@@ -68,7 +75,9 @@ export async function runCalls(
   await trial.createTopics([HEAVY_TOPIC], CALL_LOADS[load].partitions ?? PARTITIONS);
   await trial.createTopics([LIGHT_TOPIC], PARTITIONS);
   const streams: HeldStreams = trial.startGo([`-hold=${HELD_STREAMS}`, `-topic=${LIGHT_TOPIC}`], true);
-  const light = LIGHT_CALLS.map((calls): Generator =>
+  const { isHttp = false } = CALL_LOADS[load];
+  const lightCalls = isHttp ? [...LIGHT_CALLS, 'post-keys'] : LIGHT_CALLS;
+  const light = lightCalls.map((calls): Generator =>
     trial.startGo([`-calls=${calls}`, `-topic=${LIGHT_TOPIC}`, '-connections=1'], true),
   );
   const heavy = await startHeavyClient(trial, load, options.connections);
@@ -80,7 +89,7 @@ export async function runCalls(
     const [[tally, ...others], figures] = await trial.observe(() =>
       Promise.all([heavy.request(phase), ...light.map((client) => client.request(lightPhase))]),
     );
-    const lightClients = Object.fromEntries(LIGHT_CALLS.map((calls, at) => [calls, others[at]!]));
+    const lightClients = Object.fromEntries(lightCalls.map((calls, at) => [calls, others[at]!]));
     const measurement = { ...figures, tally, lightClients, endedStreams: (await streams.request({})).ended };
     printMeasurement(`${load}, ${label}`, measurement);
     return measurement;
@@ -105,6 +114,10 @@ export async function runCalls(
     report.missed.push(...missedUnderOverload(outcome).map((text) => `${prefix}: ${text}`));
     if (note !== undefined) report.notes.push(`${prefix}: ${note}`);
   }
+  if (!isHttp) return;
+  const audit = await (heavy as unknown as AuditedGenerator).request({ audit: true });
+  printCounts(`${load}, writes`, { ...audit });
+  report.missed.push(...missedInAudit(audit).map((text) => `${load}: ${text}`));
 }
 
 async function startHeavyClient(trial: Trial, load: CallLoadName, connections: number): Promise<Generator> {

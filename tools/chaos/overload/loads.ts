@@ -11,10 +11,13 @@ interface CallLoad {
   readonly hasSlowDisk?: boolean;
   /** The partitions of the load's topic, if it needs more than the usual few. */
   readonly partitions?: number;
+  /** The load writes to the HTTP API. Its topic is compared with its statuses at the end. */
+  readonly isHttp?: boolean;
 }
 
 const GO_WRITES: CallLoad = { generator: 'go', hasTargets: true };
 const KEYED_WRITES: CallLoad = { ...GO_WRITES, hasSlowDisk: true, partitions: 200 };
+const KEYED_POSTS: CallLoad = { ...KEYED_WRITES, isHttp: true };
 const NODE_WRITES: CallLoad = { generator: 'node', hasTargets: true };
 const HARMLESS: CallLoad = { generator: 'go', hasTargets: false };
 const HARMLESS_SECURE: CallLoad = { ...HARMLESS, isSecure: true };
@@ -23,6 +26,8 @@ export const CALL_LOADS = {
   produce: GO_WRITES,
   'produce-ids': GO_WRITES,
   'produce-keys': KEYED_WRITES,
+  'post-keys': KEYED_POSTS,
+  'post-keys-http2': KEYED_POSTS,
   jobs: GO_WRITES,
   transactions: GO_WRITES,
   'new-transactions': GO_WRITES,

@@ -43,13 +43,18 @@ async function run(options: OptionValues<typeof OPTIONS>, { defer }: RunContext)
   const { containers, node, profiles } = options;
   if (containers && (node ?? profiles) !== undefined)
     throw new UsageError('--node and --profiles cannot be combined with --containers');
-  const settings = Object.fromEntries(options.set.map((text) => text.split(/=(.*)/, 2) as [string, string]));
+  const chosen = Object.fromEntries(options.set.map((text) => text.split(/=(.*)/, 2) as [string, string]));
   await requireLoadProgram();
   if (containers) await buildImage();
 
   const report: Report = { rows: [], missed: [], notes: [] };
   for (const load of options.loads) {
-    const { isSecure = false, hasSlowDisk = false } = load === 'restart' ? {} : CALL_LOADS[load];
+    const {
+      isSecure = false,
+      hasSlowDisk = false,
+      isHttp = false,
+    } = load === 'restart' ? {} : CALL_LOADS[load];
+    const settings = { ...(isHttp && { 'client.http.enable': 'true' }), ...chosen };
     const keyStore = isSecure ? await createCertificate() : undefined;
     const deployment = await (containers && !hasSlowDisk
       ? startContainers({ settings, keyStore }, defer)

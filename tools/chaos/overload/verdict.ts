@@ -1,5 +1,5 @@
 // The targets of the overload test. Each function returns the targets that were missed, as sentences.
-import { count, offeredRate, successRate, type Counts, type Tally } from '@tidemark/bench';
+import { count, offeredRate, successRate, type Audit, type Counts, type Tally } from '@tidemark/bench';
 
 export const LIGHT_DEADLINE_MS = 1_000;
 const MAX_RETURN_SECONDS = 25;
@@ -61,6 +61,13 @@ export function missedUnderOverload(outcome: OverloadOutcome): readonly string[]
       missed.push(`${succeeded} of ${offered} calls of the light client "${name}" succeeded in time`);
   }
   return missed;
+}
+
+export function missedInAudit({ acknowledged, missing, unexpected }: Audit): readonly string[] {
+  return [
+    ...(missing > 0 ? [`${missing} of ${acknowledged} writes with status 200 have no record`] : []),
+    ...(unexpected > 0 ? [`records that were refused or stored twice: ${unexpected}`] : []),
+  ];
 }
 
 export function missedInRestart(outcome: RestartOutcome): readonly string[] {

@@ -1,4 +1,4 @@
-// The kinds of calls that the generator makes. gRPC calls go to the first address of -grpc, and Kafka's
+// The kinds of calls that the generator makes. gRPC and HTTP go to the first address of -grpc, and Kafka's
 // clients connect to the leaders. Each write has one record or job.
 package main
 
@@ -37,6 +37,10 @@ func callsOf(kind string) startCall {
 		return onChannels(func(int) request { return produceRecords(nil, rand.Text()) })
 	case "produce-keys":
 		return onChannels(func(int) request { return produceRecords([]byte(rand.Text()), "") })
+	case "post-keys":
+		return new(http1Pool).start
+	case "post-keys-http2":
+		return onChannels(func(int) request { return nextPost() })
 	case "jobs":
 		return repeated(addJobs())
 	case "transactions":

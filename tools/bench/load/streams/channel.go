@@ -1,6 +1,7 @@
 // A gRPC client for calls with one request, on bare HTTP/2 frames. It has no goroutine, context or timer for
 // each call, so it leaves most of the CPU time to the brokers. Like other clients, it observes flow control
 // and the limit of concurrent streams, and resets a stream at its deadline. It never retries.
+// It also sends the requests of the HTTP API.
 package main
 
 import (
@@ -36,6 +37,8 @@ type request struct {
 	body                []byte
 	// Finds the failure in a response with the status OK. If it is nil, responses are dropped.
 	failureIn func(response []byte) string
+	// Only a request to the HTTP API has this.
+	outcomeOfStatus func(status int) string
 }
 
 type pendingCall struct {
@@ -43,6 +46,8 @@ type pendingCall struct {
 	deadline time.Time
 	done     func(failure string)
 	response []byte
+	// The result of `outcomeOfStatus`, which counts when the body has ended.
+	outcome string
 }
 
 func frameMessage(message proto.Message) []byte {
@@ -116,6 +121,7 @@ type session struct {
 	sendWindow, receivedBytes int
 	// From the latest headers.
 	status, message string
+	httpStatus      int
 }
 
 func (s *session) run(conn net.Conn, stop <-chan struct{}) error {
@@ -172,9 +178,12 @@ func (s *session) sendWaiting() {
 
 func (s *session) send(call *pendingCall, timeout time.Duration) {
 	s.headerBlock.Reset()
+	own := [...][2]string{{"content-type", "application/grpc"}, {"te", "trailers"}, {"grpc-timeout", timeoutMs(timeout) + "m"}}
+	if call.outcomeOfStatus != nil {
+		own = [...][2]string{{"connect-timeout-ms", timeoutMs(timeout)}, {"content-length", strconv.Itoa(len(call.body))}, {}}
+	}
 	for _, field := range [...][2]string{{":method", "POST"}, {":scheme", s.scheme}, {":path", call.path},
-		{":authority", s.authority}, {"content-type", "application/grpc"}, {"te", "trailers"},
-		{"grpc-timeout", strconv.FormatInt(timeout.Milliseconds()+1, 10) + "m"}, {"authorization", call.authorization}} {
+		{":authority", s.authority}, own[0], own[1], own[2], {"authorization", call.authorization}} {
 		if field[1] != "" {
 			s.encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
 		}
@@ -231,13 +240,17 @@ func (s *session) onFrame(frame http2.Frame) error {
 		if _, err := s.decoder.Write(frame.HeaderBlockFragment()); err != nil {
 			return err
 		}
-		if call := s.open[id]; call != nil && frame.StreamEnded() {
+		if call := s.open[id]; call != nil && call.outcomeOfStatus != nil {
+			call.outcome = call.outcomeOfStatus(s.httpStatus)
+		} else if call != nil && frame.StreamEnded() {
 			s.finish(id, s.outcome(call))
 		}
 		return s.decoder.Close()
 	case *http2.DataFrame:
 		if call := s.open[id]; call != nil && call.failureIn != nil {
 			call.response = append(call.response, frame.Data()...)
+		} else if call != nil && call.outcomeOfStatus != nil && frame.StreamEnded() {
+			s.finish(id, call.outcome)
 		}
 		if s.receivedBytes += int(frame.Length); s.receivedBytes > receiveWindow/2 {
 			s.framer.WriteWindowUpdate(0, uint32(s.receivedBytes))
@@ -271,6 +284,8 @@ func (s *session) onFrame(frame http2.Frame) error {
 
 func (s *session) onHeader(field hpack.HeaderField) {
 	switch field.Name {
+	case ":status":
+		s.httpStatus, _ = strconv.Atoi(field.Value)
 	case "grpc-status":
 		s.status = field.Value
 	case "grpc-message":

@@ -29,6 +29,8 @@ type phase struct {
 	Rate       float64 `json:"rate"`
 	Seconds    int     `json:"seconds"`
 	DeadlineMs int     `json:"deadlineMs"`
+	// Asks for the result of `auditPosts` instead of a phase.
+	Audit bool `json:"audit"`
 }
 
 type tally struct {
@@ -61,7 +63,12 @@ func answerLines[Input, Output any](answer func(Input) Output) {
 func generate(start startCall) {
 	// The generator shares the cores with the brokers, so it trades memory for fewer collections.
 	debug.SetGCPercent(800)
-	answerLines(func(p phase) tally { return runPhase(p, start) })
+	answerLines(func(p phase) any {
+		if p.Audit {
+			return auditPosts()
+		}
+		return runPhase(p, start)
+	})
 }
 
 func runPhase(p phase, start startCall) tally {

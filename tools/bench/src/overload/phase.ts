@@ -30,6 +30,22 @@ export interface Tally {
 
 export type Generator = LineProcess<Phase, Tally>;
 
+/** Compares the statuses of all writes of a generator for the HTTP API with the records in its topic. */
+export interface Audit {
+  /** The writes with status 200. */
+  readonly acknowledged: number;
+  /** The writes with a status from 400 to 499. */
+  readonly refused: number;
+  /** The writes with another status, or none. */
+  readonly unknown: number;
+  /** The acknowledged writes without a record. */
+  readonly missing: number;
+  /** The records of refused writes, and the second records of other writes. */
+  readonly unexpected: number;
+}
+
+export type AuditedGenerator = LineProcess<{ readonly audit: true }, Audit>;
+
 /** `load/streams` with `-hold`. `ended` counts the streams that have ended since the previous response. */
 export type HeldStreams = LineProcess<object, { readonly open: number; readonly ended: Counts }>;
 
