@@ -5,8 +5,7 @@ import { expect } from 'chai';
 import { until } from '../../../../test/eventually.ts';
 import { HTTP_VERSIONS } from '../../../../test/integration/http/http-client.ts';
 import { MAX_JSON_VALUES } from '../src/connect/json-size.ts';
-import { MAX_HEADER_COUNT, MAX_PIPELINED } from '../src/transport/http1-connection.ts';
-import { MAX_HEADER_BYTES } from '../src/transport/http1-server.ts';
+import { MAX_HEADER_BYTES, MAX_HEADER_COUNT, MAX_PIPELINED } from '../src/transport/http1-connection.ts';
 import { MIB, post, postHead, RECORDS, TestListener } from './test-listener.ts';
 
 const CHUNKED = postHead('transfer-encoding: chunked');

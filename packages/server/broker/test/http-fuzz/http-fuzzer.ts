@@ -177,7 +177,9 @@ function allowedCopies(
 }
 
 async function storedMarkers(client: HttpClient): Promise<ReadonlyMap<string, number>> {
-  const { queues } = (await client.call('AdminService/ListQueues', {})).json as { queues: Fields[] };
+  const { queues } = (await client.call('AdminService/ListQueues', {})).json as unknown as {
+    queues: Fields[];
+  };
   const copies = new Map<string, number>();
   for (const topic of new Set([TOPIC, 't', ...queues.map((queue) => String(queue['queue']))])) {
     const { text } = await client.request(`/v1/topics/${topic}/records`);
