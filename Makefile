@@ -139,10 +139,9 @@ bench: build ## Compare streams with Kafka and queues with BullMQ and NATS, or r
 
 DEMO_failover = examples/demo/demo.js
 DEMO_durability = examples/durability/demo.js
-DEMO_postgresql = examples/postgresql/demo.js
 DEMO_console = examples/console/demo.js
-demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=durability, console or postgresql
-	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover, durability, console or postgresql))
+demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=durability or console
+	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover, durability or console))
 
 fixtures: build ## Write the data, bucket and API of this unreleased version, which later versions must read
 	$(TSX) test/compatibility/write-fixtures.ts

@@ -14,6 +14,7 @@ const REQUIREMENTS = {
   minio: 'MinIO: micromamba install -c conda-forge minio-server',
   nginx: 'Linux, and nginx on the PATH: apt-get install nginx',
   'own-minio': 'a store that it can control: unset TEST_S3_BUCKET',
+  pgbouncer: 'PgBouncer on the PATH: apt-get install pgbouncer',
   postgresql: 'PostgreSQL: apt-get install postgresql',
   ps: 'ps: apt-get install procps',
   linux: 'Linux',

@@ -364,3 +364,26 @@ tests:
             exp_annotations:
               summary: 'a certificate authority expires in 20d 0h 0m 0s'
               description: 'Add a new one to the truststores of all nodes and clients, and then renew the certificates with it.'
+  - interval: 1m
+    input_series:
+      - series: 'tidemark_outbox_oldest_row_age_seconds{instance="a",kind="topic",destination="orders"}'
+        values: '0+60x10'
+      - series: 'tidemark_outbox_database_up{instance="a"}'
+        values: '1x10 stale'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TidemarkOutboxDelayed
+        exp_alerts:
+          - exp_labels: { kind: topic, destination: orders, severity: warning }
+            exp_annotations:
+              summary: 'a row for the topic orders has waited for 5m 0s'
+              description: 'The rows are safe in the database. `tidemark outbox status` shows the cause (docs/guides/outbox.md).'
+      - eval_time: 5m
+        alertname: TidemarkOutboxRelaysDown
+      - eval_time: 15m
+        alertname: TidemarkOutboxRelaysDown
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 'no relay of the outbox is running'
+              description: 'Rows wait in the database. Start `tidemark outbox relay`. This alert ends a day after the last relay was seen.'

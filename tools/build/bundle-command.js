@@ -14,7 +14,7 @@ const BUNDLE = `${BUILT}/bundle`;
 /** Native modules and modules that load files of their own. */
 const EXTERNAL = ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'classic-level', 'lz4-napi', 'snappy', 'yaml'];
 /** Few tests need these, and they would make every start slower. */
-const RARELY_USED = ['@aws-sdk/credential-provider-node', '@peculiar/x509', 'reflect-metadata'];
+const RARELY_USED = ['@aws-sdk/credential-provider-node', '@peculiar/x509', 'pg', 'reflect-metadata'];
 /** The entry points of worker threads, with the package that has each one in its `imports`. */
 const THREADS = {
   'batch-thread': '@tidemark/broker',

@@ -266,7 +266,7 @@ export const layers = {
   cli: {
     kind: 'edge',
     imports: ['core', 'config', 'record', 'async', 'net', 'client', 'operations', 'broker', 'launcher'],
-    libraries: ['@peculiar/x509', 'commander', 'picocolors', 'reflect-metadata', 'yaml'],
+    libraries: ['@peculiar/x509', 'commander', 'pg', 'picocolors', 'prom-client', 'reflect-metadata', 'yaml'],
   },
   testing: { kind: 'edge', imports: ['client', 'launcher'], libraries: [] },
   simulation: {
@@ -302,7 +302,7 @@ export const layers = {
   bench: {
     kind: 'dev',
     imports: ['config', 'object-store', 'grpc', 'client', 'cli', 'launcher', 'harness'],
-    libraries: ['@grpc/grpc-js', '@grpc/proto-loader', 'kafkajs', 'playwright-core'],
+    libraries: ['@grpc/grpc-js', '@grpc/proto-loader', 'kafkajs', 'pg', 'playwright-core'],
   },
 };
 

@@ -20,6 +20,7 @@ export { deadLetterTopicSpec } from './connect/provisioner.ts';
 export {
   groupTransactionPrefix,
   isPlainUserName,
+  loginTransactionPrefix,
   userTransactionPrefix,
 } from './connect/transactional-ids.ts';
 export type { SuspendOptions } from './queue/share-record.ts';
@@ -42,6 +43,7 @@ export { fencedAddresses } from './metadata/broker-addresses.ts';
 export { wireIsolationLevel, wireTimestamp, type LookupSpec } from './metadata/offset-lookup.ts';
 export { clockOf } from './settings/client-settings.ts';
 export { consumerSettings } from './settings/consumer-settings.ts';
+export { commitNumbered, ensureQueue } from './connect/internal-admin-calls.ts';
 export { requiredInSyncReplicas } from './admin/partition-status.ts';
 export { ownHeaders } from './connect/record-options.ts';
 export { EncodedJson } from './connect/job-content.ts';

@@ -23,11 +23,13 @@ async function dashboardQueries(): Promise<readonly (readonly [string, string])[
   return panels.flatMap(({ title, targets = [] }) => targets.map(({ expr }) => [title, expr] as const));
 }
 
-/** The expressions of every alert, by name. */
+/** The expressions of every alert on a node, by name. The tests of the outbox cover the relay's alerts. */
 async function alertQueries(): Promise<readonly (readonly [string, string])[]> {
   const text = await deployed('prometheus/alerts.yml');
-  const { groups } = parse(text) as { groups: { rules: { alert: string; expr: string }[] }[] };
-  return groups.flatMap(({ rules }) => rules.map(({ alert, expr }) => [alert, expr] as const));
+  const { groups } = parse(text) as { groups: { name: string; rules: { alert: string; expr: string }[] }[] };
+  return groups
+    .filter(({ name }) => name !== 'tidemark-outbox')
+    .flatMap(({ rules }) => rules.map(({ alert, expr }) => [alert, expr] as const));
 }
 
 class Page {

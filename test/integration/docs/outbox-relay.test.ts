@@ -1,33 +1,16 @@
 // Runs the outbox relay of the guide to transactions, with the guide's own SQL, on PostgreSQL and a broker.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import pg, { type Client } from 'pg';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { Channel, recordService } from '@tidemark/grpc';
 import { eventually } from '../../eventually.ts';
-import { needs } from '../../requirements.ts';
-import { importPostgres } from '../postgresql.ts';
+import { createPostgres } from '../outbox/outbox-fixture.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
 
 type Batch = readonly { readonly batch: string; readonly event: string }[];
-
-interface Result {
-  readonly command: string;
-  readonly rows: Batch;
-}
-
-/** The package `pg` has no types. */
-interface Client {
-  connect(): Promise<void>;
-  /** Several statements have a list of results. */
-  query(sql: string, values?: readonly string[]): Promise<Result | Result[]>;
-  end(): Promise<void>;
-}
-
-const pg = createRequire(import.meta.url)('pg') as { readonly Client: new (options: object) => Client };
 
 describe('the outbox relay of the guide @extended', () => {
   const page = readFileSync(join(ROOT, 'docs/guides/transactions.md'), 'utf8');
@@ -35,7 +18,7 @@ describe('the outbox relay of the guide @extended', () => {
     ([, sql]) => sql,
   );
   const closing: (() => unknown)[] = [];
-  let directory: string;
+  let url: string;
   let server: ServerProcess;
   let channel: Channel;
   let database: Client;
@@ -43,20 +26,16 @@ describe('the outbox relay of the guide @extended', () => {
   let tests = 0;
 
   async function connect(): Promise<Client> {
-    const client = new pg.Client({ host: directory, user: 'shop', database: 'postgres' });
+    const client = new pg.Client(url);
     await client.connect();
     closing.push(() => client.end());
     return client;
   }
 
   before(async function () {
-    const { findPostgres, Postgres } = await importPostgres();
-    const programs = findPostgres();
-    needs(this, 'postgresql', programs !== undefined);
-    directory = mkdtempSync(join(tmpdir(), 'tidemark-outbox-'));
-    closing.push(() => rmSync(directory, { recursive: true, force: true }));
-    const postgres = new Postgres(programs!, directory);
-    closing.push(() => postgres.end('SIGINT'));
+    const postgres = await createPostgres(this);
+    closing.push(() => postgres.dispose());
+    url = postgres.url();
     await postgres.start();
     database = await connect();
     server = await startServer();
@@ -80,7 +59,7 @@ describe('the outbox relay of the guide @extended', () => {
 
   /** Returns the rows of the last SELECT in `sql`. */
   async function select(sql: string, client = database): Promise<Batch> {
-    const results = [await client.query(sql)].flat();
+    const results = [await client.query<Batch[number]>(sql)].flat();
     return results.findLast(({ command }) => command === 'SELECT')!.rows;
   }
 

@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { expect } from 'chai';
+import { findPostgres, Postgres } from '@tidemark/harness';
 import { Program } from '../../clients/program.ts';
 import { hasClientTools, PYTHON, PYTHON_VARIABLES } from '../../clients/toolchains.ts';
 import { needs } from '../../requirements.ts';
 import { ROOT } from '../docs/installed-project.ts';
-import { importPostgres, type Postgres } from '../postgresql.ts';
 import { CLI, startServer, type ServerProcess } from '../start-server.ts';
 
 const SQUARES = `
@@ -198,25 +198,19 @@ describe('the Python library @extended', () => {
   });
 
   describe('in Django', () => {
-    let database: string;
     let postgres: Postgres | undefined;
 
     before(async function () {
-      const { findPostgres, Postgres } = await importPostgres();
       const programs = findPostgres();
       needs(this, 'postgresql', programs !== undefined);
-      database = mkdtempSync(join(tmpdir(), 'tidemark-django-'));
-      postgres = new Postgres(programs!, database);
+      postgres = await Postgres.create(programs!);
       await postgres.start();
       const settings = { ENGINE: 'django.db.backends.postgresql', NAME: 'postgres', USER: 'shop' };
-      const databases = JSON.stringify({ default: { ...settings, HOST: database } });
+      const databases = JSON.stringify({ default: { ...settings, HOST: postgres.folder } });
       appendFileSync(join(folder, 'shop/settings.py'), `DATABASES = ${databases}\n`);
       await run('manage.py', 'migrate');
     });
-    after(async () => {
-      await postgres?.end('SIGINT');
-      if (postgres !== undefined) rmSync(database, { recursive: true });
-    });
+    after(() => postgres?.dispose());
 
     it('runs the web server, the worker with its health check and recurring job, and the tests', async () => {
       const worker = start('manage.py', 'work', '--health-port=0');

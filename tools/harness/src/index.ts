@@ -1,5 +1,6 @@
 export { drawPlot } from './gnuplot.ts';
 export { option, parseOptions, type OptionValues } from './options.ts';
+export { findPostgres, Postgres } from './postgres.ts';
 export { preloadEnvironment } from './preload.ts';
 export { descendantsOf, familyOf, familyUsage, signalOwn } from './process-family.ts';
 export { processUsage } from './process-usage.ts';

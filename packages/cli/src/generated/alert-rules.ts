@@ -340,4 +340,39 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors open'
           description: 'Raise the limit (ulimit -n), or spread the partitions over more brokers.'
+  - name: tidemark-outbox
+    rules:
+      - alert: TidemarkOutboxDelayed
+        expr: max by (kind, destination) (tidemark_outbox_oldest_row_age_seconds) > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'a row for the {{ $labels.kind }} {{ $labels.destination }} has waited for {{ $value | humanizeDuration }}'
+          description: 'The rows are safe in the database. \`tidemark outbox status\` shows the cause (docs/guides/outbox.md).'
+      - alert: TidemarkOutboxRowsSetAside
+        expr: max by (kind, destination) (tidemark_outbox_set_aside_rows) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'the {{ $labels.kind }} {{ $labels.destination }} has refused {{ $value }} rows of the outbox'
+          description: 'Remove the cause that \`tidemark outbox status\` shows, and run \`tidemark outbox resend --set-aside\`.'
+      - alert: TidemarkOutboxRowsRepeated
+        expr: min by (kind, destination) (tidemark_outbox_repeat_age_seconds) < 3600
+        labels: { severity: warning }
+        annotations:
+          summary: 'the {{ $labels.kind }} {{ $labels.destination }} may have got rows of the outbox twice'
+          description: '\`tidemark outbox status\` shows the cause. Repeated records have the same header tidemark.outbox.id.'
+      - alert: TidemarkOutboxDatabaseDown
+        expr: tidemark_outbox_database_up == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the relay {{ $labels.instance }} cannot read the outbox'
+          description: 'Its log and its /status show the cause.'
+      - alert: TidemarkOutboxRelaysDown
+        expr: count(last_over_time(tidemark_outbox_database_up[1d])) unless count(tidemark_outbox_database_up)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'no relay of the outbox is running'
+          description: 'Rows wait in the database. Start \`tidemark outbox relay\`. This alert ends a day after the last relay was seen.'
 `;

@@ -16,6 +16,7 @@ import { declareKubernetesCommands } from './kubernetes.ts';
 import { declareMessageCommands } from './message.ts';
 import { declareNamespaceCommands } from './namespace.ts';
 import { declareObjectsCommands } from './objects.ts';
+import { declareOutboxCommands } from './outbox.ts';
 import { declarePartitionCommands } from './partition.ts';
 import { declareProfileCommands } from './profile.ts';
 import { declareQueueCommands } from './queue.ts';
@@ -55,6 +56,7 @@ export function makeProgram(host: ProgramHost): Command {
   declareDlqCommands(host, program);
   declareScheduleCommands(host, program);
   declareTransactionCommands(host, program);
+  declareOutboxCommands(host, program);
   declareClusterCommands(host, program);
   declareBrokerCommands(host, program);
   declareUsageCommands(host, program);

@@ -1,7 +1,14 @@
 // Implements `admin.transactions`. Requests go to the coordinator of the transactional ID, except for the
 // list, which is collected from all brokers.
 import { TidemarkError } from '@tidemark/core';
-import { errorFromDetail, logService, throwFromDetail, transactionService } from '@tidemark/grpc';
+import {
+  errorFromDetail,
+  logService,
+  recordService,
+  throwFromDetail,
+  transactionService,
+} from '@tidemark/grpc';
+import type { CommitTransactionRequest } from '@tidemark/messages';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { describeTransaction, endTransaction } from '../transaction/transaction-calls.ts';
@@ -75,6 +82,11 @@ export class TransactionCalls {
   /** @internal */
   constructor(context: AdminContext) {
     this.#context = context;
+  }
+
+  /** @internal */
+  commitNumbered(request: CommitTransactionRequest): Promise<{ readonly duplicate: boolean }> {
+    return this.#context.any.change(recordService.CommitTransaction, request);
   }
 
   /**

@@ -2,13 +2,11 @@
 // consumers with safe defaults, and creates queues and topics on first use.
 import process from 'node:process';
 import { inspect } from 'node:util';
-import { clientConfigs, saslLogin } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { jobHeaders } from '@tidemark/record';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
 import { SharedAddresses } from '../metadata/broker-addresses.ts';
 import type { ClientOptions } from '../settings/client-settings.ts';
-import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { addFlow, type Flow, type FlowOptions } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
@@ -29,7 +27,7 @@ import {
 import type { TopicEvent } from './topic-event.ts';
 import { Topic, type TopicOptions, type TopicProcessOptions } from './topic.ts';
 import type { TransactionBuffer } from './transaction-buffer.ts';
-import { userTransactionPrefix } from './transactional-ids.ts';
+import { loginTransactionPrefix } from './transactional-ids.ts';
 
 export interface ConnectOptions extends Pick<
   ClientOptions,
@@ -92,12 +90,12 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
       '`acks` is no setting of connect(), because jobs and transactions need acks=all; use topic(name, { acks })';
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  const { user } = saslLogin(resolveClientConfig(clientConfigs, options.config));
+  const defaultPrefix = loginTransactionPrefix(options.config);
   const {
     onError = warnOfError,
     middleware,
     sendTimeout,
-    transactionPrefix = userTransactionPrefix(user),
+    transactionPrefix = defaultPrefix,
     ...shared
   } = options;
   const sendTimeoutMs = sendTimeout === undefined ? undefined : durationMs('sendTimeout', sendTimeout);

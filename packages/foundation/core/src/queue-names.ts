@@ -5,7 +5,7 @@ import { isTopicName } from './ids.ts';
 import { isInternalTopic } from './internal-topics.ts';
 
 const SUFFIXES = { 'dead-letters': '-dead', 'job-events': '-job-events' } as const;
-const MAX_QUEUE_NAME_LENGTH = 249 - SUFFIXES['job-events'].length;
+export const MAX_QUEUE_NAME_LENGTH = 249 - SUFFIXES['job-events'].length;
 
 export type QueueTopicRole = 'jobs' | keyof typeof SUFFIXES;
 

@@ -7,7 +7,17 @@
  */
 export const NAMESPACED_COMMANDS = {
   simple: ['produce', 'consume', 'verify'],
-  withSubcommands: ['topic', 'message', 'group', 'queue', 'dlq', 'schedule', 'transaction', 'bench'],
+  withSubcommands: [
+    'topic',
+    'message',
+    'group',
+    'queue',
+    'dlq',
+    'schedule',
+    'transaction',
+    'outbox',
+    'bench',
+  ],
 } as const;
 
 const { simple, withSubcommands } = NAMESPACED_COMMANDS;

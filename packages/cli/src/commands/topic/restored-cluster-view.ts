@@ -121,6 +121,11 @@ export function clusterSections(
     report.result === 'incomplete'
       ? lines(['Nothing was restored. Put the objects back, or restore the rest with --allow-incomplete.'])
       : '',
+    report.result === 'restored' && !dryRun
+      ? lines([
+          'If you use the outbox, run `tidemark outbox resend --since TIME` with a time before the backup and before LAST-UPLOAD.',
+        ])
+      : '',
   ];
 }
 
