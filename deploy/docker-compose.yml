@@ -12,6 +12,7 @@
 #   --profile watch    Prometheus on 127.0.0.1:9090, Grafana on 127.0.0.1:3000
 #   --profile scale    a fourth node, which is only a broker
 #   --profile tiered   an S3 store (SeaweedFS) for tiered topics and backups; first put STORE_URL=s3://tidemark into deploy/.env
+#   --profile outbox   two relays for the outbox in your PostgreSQL database; first put OUTBOX_DATABASE_URL=... into deploy/.env
 #
 # Ports are bound to 127.0.0.1, because anyone who can connect can administer the cluster. For a cluster with TLS, authentication and
 # ACLs, see docs/operations/production.md.
@@ -129,6 +130,20 @@ services:
     volumes: [node4:/var/lib/tidemark]
     depends_on:
       node1: { condition: service_healthy }
+
+  outbox:
+    <<: *node
+    profiles: [outbox]
+    deploy: { replicas: 2 }
+    mem_limit: 512m
+    command: [outbox, relay, '--listen=0.0.0.0:9292', '--keep=${OUTBOX_KEEP:-1d}']
+    environment:
+      DATABASE_URL: ${OUTBOX_DATABASE_URL:-}
+      TIDEMARK_BROKERS: node1:9290,node2:9290,node3:9290
+      READY_URL: http://127.0.0.1:9292/healthz
+    extra_hosts: ['host.docker.internal:host-gateway']
+    depends_on:
+      node1: { condition: service_started }
 
   store:
     image: chrislusf/seaweedfs:4.18

@@ -117,6 +117,17 @@ tieredStorage:
   # A Secret whose key `secret` encrypts the passwords in backups (remote.backup.secret). Keep a copy outside of the cluster.
   backupSecret: ''
 
+# Relays for the outbox in a PostgreSQL database: docs/guides/outbox.md.
+outbox:
+  # Enables them: a Secret whose key `url` names the database. With auth.usersSecret, its key `client.properties` has their login.
+  secretName: ''
+  replicas: 2
+  # How long sent rows are kept for `tidemark outbox resend`.
+  keep: 1d
+  resources:
+    requests: { cpu: 100m, memory: 128Mi }
+    limits: { memory: 512Mi }
+
 serviceAccount:
   # For example eks.amazonaws.com/role-arn.
   annotations: {}

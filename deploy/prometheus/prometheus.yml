@@ -15,3 +15,10 @@ scrape_configs:
         type: A
         port: 9292
         refresh_interval: 15s
+  # The relays of `--profile outbox`.
+  - job_name: tidemark-outbox
+    dns_sd_configs:
+      - names: [outbox]
+        type: A
+        port: 9292
+        refresh_interval: 15s

@@ -9,11 +9,13 @@ spec:
   selector:
     matchLabels: {{- include "tidemark.selector" . | nindent 6 }}
   podMetricsEndpoints:
-    - port: http
-      interval: {{ .Values.monitoring.interval }}
+    {{- range list "http" "relay" }}
+    - port: {{ . }}
+      interval: {{ $.Values.monitoring.interval }}
       relabelings:
         - { action: replace, targetLabel: job, replacement: {{ quote $job }} }
         - { action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name] }
+    {{- end }}
 {{- end }}
 {{- if .Values.monitoring.alerts }}
 {{- /* One Prometheus scrapes many programs and clusters, so every metric of an alert is restricted to this release. */}}

@@ -27,6 +27,7 @@ const ALL_OPTIONS = {
     credentialsSecret: 's3',
     backupSecret: 'backups',
   },
+  outbox: { secretName: 'outbox' },
   podAnnotations: { team: 'shop' },
   extraEnv: [{ name: 'TIDEMARK_NUM_PARTITIONS', value: '3' }],
 };
@@ -36,7 +37,9 @@ interface Resource {
   readonly metadata: { readonly name: string };
   readonly data: Readonly<Record<string, string>>;
   readonly spec: {
-    readonly template: { readonly spec: { containers: { ports: { containerPort: number }[] }[] } };
+    readonly template: {
+      readonly spec: { containers: { args: string[]; ports: { containerPort: number }[] }[] };
+    };
     readonly ports: readonly { readonly name: string; readonly nodePort: number }[];
     readonly groups: readonly { readonly rules: readonly { readonly expr: string }[] }[];
   };
@@ -137,6 +140,15 @@ describe('the Helm chart @extended', () => {
         .to.include('{job="shop/tidemark"')
         .and.not.match(/\b(tidemark|kafka)_\w+\b(?!\{job="shop)/);
     }
+  });
+
+  it('runs relays of the outbox only if asked to, and without the key of the nodes', () => {
+    expect(render({}).find('Deployment', 'tidemark-outbox')).to.equal(undefined);
+    const { spec } = render(ALL_OPTIONS).find('Deployment', 'tidemark-outbox').spec.template;
+    expect(spec.containers[0]!.args).to.include('--command-config=/etc/tidemark/outbox/client.properties');
+    expect(JSON.stringify(spec)).to.include(
+      '{"secretName":"tls","items":[{"key":"ca.crt","path":"ca.crt"}]}',
+    );
   });
 
   it('rejects mistakes', () => {
