@@ -15,6 +15,7 @@ await runProgram({
     schedules: () => import('./schedules/scenario.ts'),
     scaling: () => import('./scaling/scenario.ts'),
     transactions: () => import('./transactions/scenario.ts'),
+    outbox: () => import('./outbox/scenario.ts'),
     console: () => import('./console/scenario.ts'),
     tiering: () => import('./tiering/scenario.ts'),
     'tiered-volume': () => import('./tiering/volume-scenario.ts'),
