@@ -49,6 +49,9 @@ export class RepairTrial {
       validateOnly: false,
     });
     await this.#converge();
+    // The restarts are kills, which would continue a series of crashes that the faults have begun.
+    await this.#world.clock.advance(QUIET_MS);
+    await this.#converge();
     await this.#withoutMoves('during a rolling restart', () => this.#restartAll());
     await this.#loseBrokers();
     await this.#rest();
