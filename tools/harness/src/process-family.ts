@@ -26,7 +26,8 @@ export const familyOf = (pid: number): readonly number[] => [pid, ...descendants
 
 /** The sum over the family. Throws if the process has ended. */
 export function familyUsage(pid: number): ProcessUsage {
-  const usages = familyOf(pid).map(processUsage);
+  const descendants = descendantsOf(pid).flatMap((each) => unlessEnded(() => processUsage(each)) ?? []);
+  const usages = [processUsage(pid), ...descendants];
   return {
     cpuSeconds: usages.reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0),
     rssBytes: usages.reduce((sum, { rssBytes }) => sum + rssBytes, 0),
