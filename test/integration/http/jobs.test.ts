@@ -75,6 +75,19 @@ describe('jobs over HTTP', () => {
       expect((await scene.http.request(`/v1/queues/absent/jobs/a${end}`)).status, end).to.equal(404);
   });
 
+  it('that do not exist yet make an EventSource try again if it follows them', async () => {
+    await add('early', 'id=other');
+    for (const queue of ['absent', 'early']) {
+      const { status, text } = await scene.http.request(`/v1/queues/${queue}/jobs/a/events?follow=true`);
+      expect(status).to.equal(200);
+      expect(text).to.match(/^retry: \d+\n[^]*event: error\n[^]*RESOURCE_NOT_FOUND/);
+    }
+    await add('early', 'id=a');
+    const events = scene.http.events('/v1/queues/early/jobs/a/events?follow=true');
+    expect((await events.next()).value).to.include({ name: 'started' });
+    await events.return();
+  });
+
   it('show their progress as events, which resume, and end after the last one', async () => {
     await add('videos', 'id=v');
     const all = scene.http.events('/v1/queues/videos/events');

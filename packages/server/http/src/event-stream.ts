@@ -69,8 +69,7 @@ export class EventStream {
   }
 
   /** Ends the stream with an event for the error. Returns false if the error needs a status instead. */
-  fail(error: TidemarkError): boolean {
-    const mayPass = isTemporary(error);
+  fail(error: TidemarkError, mayPass = isTemporary(error)): boolean {
     if (!mayPass && !this.#response.hasBegun) return false;
     const retryMs = mayPass ? pushbackMsOf(error) / 2 + randomInt(RETRY_MS.max) : FAILED_RETRY_MS;
     const event = this.#format({ name: 'error', json: errorJson(error, 'events') });

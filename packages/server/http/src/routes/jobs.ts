@@ -8,7 +8,7 @@ import { END_ID, idOf } from '../event-stream.ts';
 import type { HandlerCalls } from '../handler-calls.ts';
 import { jsonReply, plainBody, type Plan } from '../plan.ts';
 import { endedJobJson, jobEventJson, jobJson } from './json-forms.ts';
-import { duration, integer, requireAtMostOne, text, time } from './parameters.ts';
+import { duration, flag, integer, requireAtMostOne, text, time } from './parameters.ts';
 import { headerName, headerParameters, idInHeader, storedHeaders } from './request-headers.ts';
 import { eventsPlan, resumeParameters } from './resuming.ts';
 import { defineRoute, type RouteRequest } from './route.ts';
@@ -125,16 +125,20 @@ async function findJob(
   );
 }
 
-function planWatch(input: RouteRequest<typeof resumeParameters>): Plan {
+function planWatch(input: RouteRequest<typeof resumeParameters>, awaitsJob = false): Plan {
   const [queue = '', id = ''] = input.names;
-  return eventsPlan(WatchJobs.path, input, (calls, resumeToken, events) =>
-    calls.stream(WatchJobs, { queue, id, resumeToken }, ({ kind, event, resumeToken: token }, written) => {
-      // A watch that resumed after the last event of its job would wait for ever.
-      const isLast = id !== '' && event && FINAL.test(event.type) && !event.hasSuccessor;
-      if (event) events.send({ id: isLast ? END_ID : idOf(token), json: jobEventJson(event) }, written);
-      else if (kind === 'heartbeat') events.heartbeat(written);
-      else events.send({ name: kind, id: idOf(token), json: '{}' }, written);
-    }),
+  return eventsPlan(
+    WatchJobs.path,
+    input,
+    (calls, resumeToken, events) =>
+      calls.stream(WatchJobs, { queue, id, resumeToken }, ({ kind, event, resumeToken: token }, written) => {
+        // A watch that resumed after the last event of its job would wait for ever.
+        const isLast = id !== '' && event && FINAL.test(event.type) && !event.hasSuccessor;
+        if (event) events.send({ id: isLast ? END_ID : idOf(token), json: jobEventJson(event) }, written);
+        else if (kind === 'heartbeat') events.heartbeat(written);
+        else events.send({ name: kind, id: idOf(token), json: '{}' }, written);
+      }),
+    awaitsJob,
   );
 }
 
@@ -144,8 +148,13 @@ export const watchJob = defineRoute({
   path: '/v1/queues/{queue}/jobs/{id}/events',
   kind: 'events',
   doc: 'Sends the events of one job as server-sent events, from its first to its final one.',
-  parameters: resumeParameters,
-  plan: planWatch,
+  parameters: {
+    ...resumeParameters,
+    follow: flag(
+      'If the job does not exist yet, tells an EventSource to try again, instead of responding with 404.',
+    ),
+  },
+  plan: (input) => planWatch(input, input.query.follow),
 });
 
 export const watchQueue = defineRoute({
@@ -155,5 +164,5 @@ export const watchQueue = defineRoute({
   kind: 'events',
   doc: 'Sends the events of all jobs of a queue as server-sent events, from now on.',
   parameters: resumeParameters,
-  plan: planWatch,
+  plan: (input) => planWatch(input),
 });
