@@ -64,13 +64,15 @@ describe('the outbox under faults @extended', () => {
 
     let next = 0;
     /** Writers add rows in their order and commit in the opposite one, so lower IDs always commit later. */
-    async function write(transactions: number): Promise<void> {
+    async function write(transactions: number, afterCommit?: () => Promise<void>): Promise<void> {
       const writers = await Promise.all(Array.from({ length: WRITERS + 1 }, () => outbox.begin()));
       for (let left = transactions; left > 0; left--) {
         for (const [at, writer] of writers.entries())
           await writer.query(WRITE, [`writer-${at}`, next + 1, (next += TRANSACTION_ROWS)]);
-        for (const [at, writer] of [...writers.entries()].reverse())
+        for (const [at, writer] of [...writers.entries()].reverse()) {
           await writer.query(at === 2 ? 'ROLLBACK; BEGIN' : 'COMMIT; BEGIN');
+          await afterCommit?.();
+        }
       }
       await Promise.all(writers.map((writer) => writer.end()));
     }
@@ -156,6 +158,8 @@ describe('the outbox under faults @extended', () => {
           await postgres.start();
       }
       await writing;
+      // Here, higher IDs are certain to be sent before lower ones commit.
+      await write(1, drained);
     }
     const first = await readAll();
     expect(first.committed.size).to.be.at.least(ROWS);
