@@ -216,6 +216,19 @@ describe('the outbox @extended', () => {
     expect((await outbox.status()).setAside).to.have.lengthOf(1);
   });
 
+  it('divides a batch with too many headers for one request, and sets such a row aside', async () => {
+    const headers = (count: number) =>
+      `headers => (SELECT jsonb_object_agg(n, ''::text) FROM generate_series(1, ${count}) n)`;
+    await outbox.query(`
+      SELECT tidemark.send('${topic}', 'x', ${headers(100)}) FROM generate_series(1, 1000);
+      SELECT tidemark.send('${topic}', 'all', ${headers(100_000)});
+      SELECT tidemark.send('${topic}', 'last')`);
+    relay();
+    await outbox.drained();
+    await expectStored(`${'x,'.repeat(1_000)}last,`);
+    expect((await outbox.status()).setAside[0]?.error).to.include('a request can have at most');
+  });
+
   it('stops only the destination whose topic is missing or whose queue is full', async () => {
     await tidemark.queue(queue, { maxBacklog: { jobs: 10 } }).add(0);
     await outbox.query(`SELECT tidemark.add_job('${queue}', to_json(n)) FROM generate_series(1, 30) n`);

@@ -38,6 +38,8 @@ const CONTENT_ERRORS: ReadonlySet<ErrorName> = new Set([
 ]);
 /** Finds the position and the cause in an error's message, which begins with the address of the broker. */
 const REFUSED_RECORD = /\bwrites\[0\](?:\.records\[|: record )(\d+)\]?: (.*)/s;
+/** A request is also too large if it has too many records and headers, but that error has no code of its own. */
+const TOO_MANY_ITEMS = /\ba request can have at most \d+ /;
 
 export const nameOf = ({ kind, destination }: Destination): string => `${kind} ${destination}`;
 
@@ -148,7 +150,9 @@ export class DestinationSender {
         ? startOver(`a relay with another login has left a batch of ${rows.length} unconfirmed`)
         : false;
     const refused = CONTENT_ERRORS.has(error) ? REFUSED_RECORD.exec(detail) : null;
-    if (refused === null && error !== 'MESSAGE_TOO_LARGE') return false;
+    const isTooLarge =
+      error === 'MESSAGE_TOO_LARGE' || (error === 'INVALID_REQUEST' && TOO_MANY_ITEMS.test(detail));
+    if (refused === null && !isTooLarge) return false;
     if (refused === null && rows.length > 1) {
       // The request as a whole is too large.
       this.#maxRows = Math.ceil(rows.length / 2);
