@@ -152,6 +152,19 @@ describe('the outbox @extended', () => {
     expect(await outbox.count('tidemark.outbox')).to.equal(0);
   });
 
+  it('rejects a header that the encoding of the database lets pass, but that is not valid text', async () => {
+    await postgres!.run('createdb', ['ascii', '--encoding=SQL_ASCII', '--template=template0']);
+    await outbox.close();
+    outbox = new Outbox(postgres!.url('ascii'));
+    await outbox.command('install');
+    const sendHeader = (text: string) =>
+      outbox.query(`SELECT tidemark.send('${topic}', '1', headers => jsonb_build_object('a', ${text}))`);
+    expect(await sendHeader('chr(233)').catch(String)).to.include('invalid byte sequence');
+    await sendHeader(`'é'`);
+    relay();
+    await expectStored('1,');
+  });
+
   it('stores a batch once if the relay dies before confirming it, although an earlier row has appeared', async () => {
     const late = await outbox.begin();
     await late.query(`SELECT tidemark.send('${topic}', '1')`);

@@ -148,7 +148,7 @@ BEGIN${[
   IF routing_key IS NOT NULL THEN
     options = options || jsonb_build_object('${ROUTING_KEY_HEADER}', routing_key);
   END IF;
-  size = coalesce(length(key_bytes), 0)::bigint + coalesce(length(value), 0) + octet_length(options::text);${reject(
+  size = coalesce(length(key_bytes), 0)::bigint + coalesce(length(value), 0) + length(convert_to(options::text, 'UTF8'));${reject(
     `size > ${MAX_ROW_BYTES}`,
     `'the key, value and headers have ', size, ' bytes, above the limit of ${MAX_ROW_BYTES}; send a reference to the data'`,
   )}
