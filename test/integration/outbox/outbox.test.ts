@@ -340,6 +340,21 @@ describe('the outbox @extended', () => {
     await expectStored('1,2,3,');
   });
 
+  for (const [phase, table] of [
+    ['starts', 'outbox_state'],
+    ['runs', 'outbox'],
+  ] as const)
+    it(`stops without waiting for a query that hangs while it ${phase}`, async () => {
+      await (await outbox.begin()).query(`LOCK TABLE tidemark.${table}`);
+      const running = relay();
+      const blocked = () =>
+        outbox.count(`pg_locks WHERE relation = 'tidemark.${table}'::regclass AND NOT granted`);
+      await running.until(async () => (await blocked()) > 0);
+      expect(await running.end('SIGTERM')).to.equal(0);
+      // The query has not reached its timeout yet.
+      expect(await blocked()).to.equal(1);
+    });
+
   it('installs again without a change, and refuses a missing or newer schema', async () => {
     await send('1');
     await outbox.query((await outbox.command('install --print')).stdout);

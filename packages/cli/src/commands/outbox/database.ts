@@ -3,6 +3,7 @@
 // Contract: each transaction is one message. A client that freezes or is cut off therefore leaves no
 // transaction waiting for its next statement, and a pooler needs no state between messages.
 import pg from 'pg';
+import { settledUntil } from '@tidemark/async';
 import type { CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { SCHEMA_VERSION } from './schema.ts';
@@ -16,6 +17,7 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const STATEMENT_TIMEOUT_MS = 20_000;
 /** The client gives up this long after the server should have, because the server may be frozen. */
 const TIMEOUT_MARGIN_MS = 2_000;
+const CLOSE_MS = 1_000;
 
 /**
  * The tables go from empty to millions of rows faster than their statistics follow, so the planner is told to
@@ -97,8 +99,9 @@ export class Database {
     );
   }
 
+  /** Does not wait for a query that hangs. Its transaction may or may not be committed. */
   close(): Promise<void> {
-    return this.#pool.end();
+    return settledUntil([this.#pool.end()], AbortSignal.timeout(CLOSE_MS));
   }
 }
 

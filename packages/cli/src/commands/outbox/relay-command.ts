@@ -73,7 +73,8 @@ async function waitForDatabase(
 ): Promise<void> {
   for (let logged = ''; !signal.aborted;) {
     try {
-      await database.requireSchema();
+      const check = database.requireSchema();
+      await Promise.race([check, settledUntil([check], signal)]);
       return;
     } catch (error) {
       if (!(error instanceof DatabaseFailure) || error.isSetUpFault) throw error;
