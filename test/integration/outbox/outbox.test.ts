@@ -370,6 +370,8 @@ describe('the outbox @extended', () => {
     for (const url of [
       'postgresql://u:s3cret@127.0.0.1:1/d',
       'postgresql://u:s3cret/#x@h/d',
+      'postgresql://u:x@s3cret/x@h/d',
+      'postgresql://u:x@s3cret?x@h/d',
       'mysql://u:s3cret@h/d',
     ]) {
       const { code, stdout, stderr } = await runInProcess(['outbox', 'status', '--database', url], '', {

@@ -28,6 +28,12 @@ const USE_INDEXES = 'SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan
 /** Returns text as an SQL literal. */
 export const literal = (text: string): string => pg.escapeLiteral(text.replaceAll('\0', ''));
 
+/**
+ * Finds an `@` after the host. The password then has an unencoded `/` or `?`, and a part of it would be taken
+ * for the host or the database, which errors name.
+ */
+const MISPLACED_AT = /^postgresql:\/\/[^/?]*(\/[^?]*|\?[^=]*)@/;
+
 /** The URL can contain a password, so no error quotes it. */
 function connectionString({ io }: CommandContext, { database }: DatabaseOptions): string {
   const given = database ?? io.environment['DATABASE_URL'] ?? '';
@@ -37,7 +43,8 @@ function connectionString({ io }: CommandContext, { database }: DatabaseOptions)
   if (
     !url.startsWith('postgresql://') ||
     !URL.canParse(url.replace('@/', '@localhost/')) ||
-    url.includes('#')
+    url.includes('#') ||
+    MISPLACED_AT.test(url)
   )
     throw usageFailure(
       'the URL of the database is invalid',
