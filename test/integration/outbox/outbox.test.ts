@@ -260,6 +260,17 @@ describe('the outbox @extended', () => {
     await outbox.drained(11);
   });
 
+  it('sends a backlog under a quota that would not let a full batch pass before the timeout', async () => {
+    await cli(`topic create ${topic}-wide -p 12`);
+    await cli(`quota set --client-id ${topic} --set producer_byte_rate=100000`);
+    await outbox.query(`
+      SELECT tidemark.send('${topic}-wide', string_agg(md5(n || '-' || part), ''), key => n::text)
+      FROM generate_series(1, 1000) n, generate_series(1, 30) part GROUP BY n`);
+    relay('--timeout', '8s', '-X', `client.id=${topic}`);
+    await outbox.drained();
+    expect(await read('x', `${topic}-wide`)).to.have.lengthOf(1_000);
+  });
+
   it('resends the rows of a period, and fails if some of them are deleted', async () => {
     const first = relay();
     await send('1');

@@ -21,6 +21,14 @@ export type SendOutcome = 'more' | 'done' | 'leased';
 /** The header with the UUID of a row, by which a consumer can recognize a repeated one. */
 const ROW_HEADER = 'tidemark.outbox.id';
 const MAX_BATCH: BatchLimits = { rows: 1_000, bytes: 1024 * 1024 };
+/**
+ * A batch that a quota delays beyond the timeout is aborted, and so is each retry. It cannot be divided
+ * without risking a repeat. So batches begin with this size, and grow only while they are stored quickly.
+ */
+const FIRST_BATCH_BYTES = 64 * 1024;
+const GROW_BELOW_MS = 500;
+/** A broker aborts its first attempt after this time, and the second one uses the quota again. */
+const SHRINK_ABOVE_MS = 2_000;
 /** A queue checks its limit before a batch, so a batch may have only this part of the limit. */
 const BACKLOG_PART = 0.1;
 /**
@@ -38,7 +46,9 @@ const CONTENT_ERRORS: ReadonlySet<ErrorName> = new Set([
 ]);
 /** Finds the position and the cause in an error's message, which begins with the address of the broker. */
 const REFUSED_RECORD = /\bwrites\[0\](?:\.records\[|: record )(\d+)\]?: (.*)/s;
-/** A request is also too large if it has too many records and headers, but that error has no code of its own. */
+/**
+ * A request is also too large if it has too many records and headers, but that error has no code of its own.
+ */
 const TOO_MANY_ITEMS = /\ba request can have at most \d+ /;
 
 export const nameOf = ({ kind, destination }: Destination): string => `${kind} ${destination}`;
@@ -60,6 +70,7 @@ export class DestinationSender {
   #scanStart: ScanStart | undefined;
   /** This is lowered after a refusal, so that many bad rows in a row do not each cost a full batch. */
   #maxRows = MAX_BATCH.rows;
+  #maxBytes = FIRST_BATCH_BYTES;
 
   constructor(context: SenderContext, at: Destination) {
     this.#context = context;
@@ -92,6 +103,7 @@ export class DestinationSender {
       writes: [{ topic, records: rows.map(toRecord) }],
       sequence: { transactionalId, number },
     };
+    const startMs = performance.now();
     let isDuplicate: boolean;
     try {
       isDuplicate = (await commitNumbered(admin, request)).duplicate;
@@ -99,6 +111,10 @@ export class DestinationSender {
       if (!(error instanceof TidemarkError) || !(await this.#resolve(batch, rows, error))) throw error;
       return 'more';
     }
+    const tookMs = performance.now() - startMs;
+    if (tookMs > SHRINK_ABOVE_MS) this.#maxBytes = Math.max(FIRST_BATCH_BYTES, this.#maxBytes / 2);
+    else if (tookMs < GROW_BELOW_MS && mayHaveMore)
+      this.#maxBytes = Math.min(MAX_BATCH.bytes, 2 * this.#maxBytes);
     const repeatCause =
       !isDuplicate && ageMs > WRITER_EXPIRATION_MS
         ? `a batch of ${rows.length} was unconfirmed for over 7 days, so the cluster no longer knew whether it had stored it`
@@ -124,7 +140,7 @@ export class DestinationSender {
     const { jobs = Infinity, bytes = Infinity } = queue?.options.maxBacklog ?? {};
     return {
       rows: Math.min(this.#maxRows, Math.ceil(BACKLOG_PART * jobs)),
-      bytes: Math.min(MAX_BATCH.bytes, Math.ceil(BACKLOG_PART * bytes)),
+      bytes: Math.min(this.#maxBytes, Math.ceil(BACKLOG_PART * bytes)),
     };
   }
 
