@@ -113,8 +113,9 @@ DECLARE
   size bigint;
   added uuid;
 BEGIN${[
+  // A counted repetition in a regular expression would cost more than the insert.
   reject(
-    `destination IS NULL OR destination !~ '^[a-zA-Z0-9._-]{1,249}$' OR destination IN ('.', '..')`,
+    `destination IS NULL OR length(destination) NOT BETWEEN 1 AND 249 OR destination ~ '[^a-zA-Z0-9._-]' OR destination IN ('.', '..')`,
     `'the ', kind, ' name ', quote_nullable(destination), ' is invalid; use 1 to 249 letters, digits, ".", "_" and "-"'`,
   ),
   rejectSize('routing_key', MAX_ROUTING_KEY_BYTES),
@@ -187,17 +188,14 @@ END $function$;`;
 /** The numbers are bigint, because some drivers pass every integer as one. */
 const JOB_PARAMETERS = `id text = NULL, name text = NULL, priority bigint = NULL, attempts bigint = NULL,
   backoff interval = NULL, timeout interval = NULL`;
+const JOB_ARGUMENTS = 'id, name, priority, attempts, backoff, timeout';
 
 /** Checks the options of a job, and returns them as headers. */
 const JOB_OPTIONS = `
 CREATE FUNCTION tidemark.outbox_job_options(
-  queue text, ${JOB_PARAMETERS}
+  ${JOB_PARAMETERS}
 ) RETURNS jsonb LANGUAGE plpgsql AS $function$
 BEGIN${[
-  reject(
-    `length(queue) > ${MAX_QUEUE_NAME_LENGTH} OR queue ~ '-(dead|job-events)$'`,
-    `'the queue name ', quote_literal(queue), ' must have at most ${MAX_QUEUE_NAME_LENGTH} characters, and must not end with -dead or -job-events'`,
-  ),
   rejectSize('id', MAX_JOB_ID_BYTES),
   reject(
     `id ~ '^@[a-zA-Z0-9_-]{8}([:]-{0,1}[0-9]+){3}$'`,
@@ -223,9 +221,13 @@ CREATE FUNCTION tidemark.add_job(
   queue text, data ${type}, ${COMMON_PARAMETERS},
   ${JOB_PARAMETERS}
 ) ${AS_OWNER} AS $function$
-BEGIN
+BEGIN${reject(
+  `length(queue) > ${MAX_QUEUE_NAME_LENGTH} OR queue ~ '-(dead|job-events)$'`,
+  `'the queue name ', quote_literal(queue), ' must have at most ${MAX_QUEUE_NAME_LENGTH} characters, and must not end with -dead or -job-events'`,
+)}
   RETURN tidemark.outbox_add('queue', queue, ${data}, key, headers, routing_key, delay, deliver_at,
-    tidemark.outbox_job_options(queue, id, name, priority, attempts, backoff, timeout));
+    CASE WHEN num_nonnulls(${JOB_ARGUMENTS}) = 0 THEN '{}'
+    ELSE tidemark.outbox_job_options(${JOB_ARGUMENTS}) END);
 END $function$;`;
 
 /** The step at index N upgrades version N to N + 1. Never change a step that was released. */
