@@ -2,7 +2,7 @@
 // backlog drains, and what an idle relay costs. The application and its worker run in this process.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -59,7 +59,7 @@ interface JobSystem {
 
 interface PgBoss {
   start(): Promise<unknown>;
-  createQueue(name: string): Promise<unknown>;
+  createQueue(name: string, options: object): Promise<unknown>;
   send(name: string, data: JobData): Promise<unknown>;
   work(
     name: string,
@@ -123,8 +123,10 @@ async function run(options: Options, { folder, defer }: RunContext): Promise<voi
     throw new Skipped('it needs Linux and PostgreSQL');
   await installPackages(folder, [PG_BOSS]);
   const { PgBoss } = createRequire(join(folder, 'index.js'))('pg-boss') as {
-    PgBoss: new (url: string) => PgBoss;
+    PgBoss: new (options: object) => PgBoss;
   };
+  // Under root, the server runs as another user, which must be able to reach its folder in this one.
+  chmodSync(folder, 0o711);
   const postgres = await Postgres.create(programs);
   defer(() => postgres.dispose());
   await postgres.start();
@@ -159,23 +161,24 @@ async function run(options: Options, { folder, defer }: RunContext): Promise<voi
       });
     };
   const startBoss =
-    (work: object) =>
+    (work: object, notify = false) =>
     async (onJob: (data: JobData) => void): Promise<JobSystem> => {
-      const boss = new PgBoss(url);
+      const boss = new PgBoss({ connectionString: url, useListenNotify: notify });
       await boss.start();
-      await boss.createQueue('mails');
-      await boss.work('mails', work, (jobs) => {
+      const queue = notify ? 'notified' : 'polled';
+      await boss.createQueue(queue, { notify });
+      await boss.work(queue, work, (jobs) => {
         for (const { data } of jobs) onJob(data);
         return Promise.resolve();
       });
-      return { add: (data) => boss.send('mails', data), pids: [], stop: () => boss.stop() };
+      return { add: (data) => boss.send(queue, data), pids: [], stop: () => boss.stop() };
     };
   const systems = new Map([
     ['outbox, 1 relay', startOutbox(1)],
     ['outbox, 2 relays', startOutbox(2)],
-    // By default, a worker fetches one job every 2 s. These are the cheapest and a faster way to keep up.
-    ['pg-boss, 1 worker', startBoss({ batchSize: 1_000, pollingIntervalSeconds: 0.5 })],
-    ['pg-boss, 10 workers', startBoss({ batchSize: 50, pollingIntervalSeconds: 0.5, localConcurrency: 10 })],
+    // By default, a worker fetches one job every 2 s. These are the fastest and the cheapest way to keep up.
+    ['pg-boss, NOTIFY', startBoss({ batchSize: 1_000 }, true)],
+    ['pg-boss, polling', startBoss({ batchSize: 1_000, pollingIntervalSeconds: 0.5 })],
   ]);
   const jobs = await measureInTurn(rounds, [...systems.keys()], async (name) => [
     { name, figures: await measureJobs(postgres, systems.get(name)!, options) },
