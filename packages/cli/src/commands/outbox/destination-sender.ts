@@ -20,7 +20,7 @@ export type SendOutcome = 'more' | 'done' | 'leased';
 
 /** The header with the UUID of a row, by which a consumer can recognize a repeated one. */
 const ROW_HEADER = 'tidemark.outbox.id';
-const MAX_BATCH: BatchLimits = { rows: 1_000, bytes: 1024 * 1024 };
+const MAX_BATCH: BatchLimits = { rows: 5_000, bytes: 1024 * 1024 };
 /**
  * A batch that a quota delays beyond the timeout is aborted, and so is each retry. It cannot be divided
  * without risking a repeat. So batches begin with this size, and grow only while they are stored quickly.
