@@ -43,6 +43,8 @@ export function makeProgram(host: ProgramHost): Command {
     .configureOutput({
       writeOut: (text) => void host.io.stdout.write(text),
       writeErr: (text) => void host.io.stderr.write(text),
+      // The value of a misspelled option can be a password.
+      outputError: (text, write) => write(text.replace(/^(error: unknown option '--[^=']*)=.*'$/m, "$1'")),
     })
     .configureHelp({ groupItems: orderOptionGroups })
     .exitOverride();
