@@ -224,6 +224,7 @@ describe('the outbox @extended', () => {
     ]);
     expect(reasons[0]).to.include('3 rows are set aside');
     await cli(`topic alter ${topic} --set max.message.bytes=10000`);
+    await outbox.query(`UPDATE tidemark.outbox_set_aside SET headers = '{"corrected": 1}'`);
     expect((await outbox.command(`resend --set-aside --destination ${topic}`)).stdout).to.include('3 rows');
     await expectStored(`1,2,3,${`${large},`.repeat(3)}`);
     expect((await outbox.status()).setAside).to.have.lengthOf(1);
@@ -393,5 +394,7 @@ describe('the outbox @extended', () => {
         .to.match(/PostgreSQL: connect|URL of the database is invalid/)
         .and.not.include('s3cret');
     }
+    const { stderr } = await runInProcess(['outbox', 'status', '--databse=postgresql://u:s3cret@h/d']);
+    expect(stderr).to.include(`unknown option '--databse'`).and.not.include('s3cret');
   });
 });

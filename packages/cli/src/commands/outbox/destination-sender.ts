@@ -60,7 +60,8 @@ const toRecord = ({ uuid, key, value, headers, deliverAtMs }: OutboxRow) => ({
   ...(deliverAtMs !== null && { deliverAtMs }),
   headers: Object.entries({ ...headers, [ROW_HEADER]: uuid }).map(([name, text]) => ({
     key: name,
-    value: Buffer.from(text),
+    // The functions accept only text, but an operator may have corrected the row.
+    value: Buffer.from(typeof text === 'string' ? text : JSON.stringify(text)),
   })),
 });
 
@@ -85,12 +86,11 @@ export class DestinationSender {
   /** Sends one batch. If this rejects, the rows stay in the outbox, and a later call continues. */
   async sendBatch(): Promise<SendOutcome> {
     const { tables, admin, onSent, log } = this.#context;
-    const { batch, mayHaveMore, scanStart } = await tables.take(
-      this.#at,
-      await this.#prepare(),
-      this.#scanStart,
-    );
-    this.#scanStart = scanStart;
+    const limits = await this.#prepare();
+    const start = this.#scanStart;
+    const { batch, mayHaveMore, scanStart } = await tables.take(this.#at, limits, start);
+    // A call of `rescan` in the meantime applies to the next batch.
+    if (this.#scanStart === start) this.#scanStart = scanStart;
     if (batch === undefined) return 'done';
     if (batch === 'leased') return 'leased';
     const rows = await tables.read(batch);

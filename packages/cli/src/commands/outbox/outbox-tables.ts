@@ -59,7 +59,7 @@ export interface OutboxRow {
   readonly uuid: string;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: Readonly<Record<string, unknown>>;
   readonly deliverAtMs: number | null;
 }
 
