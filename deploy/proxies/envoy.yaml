@@ -1,4 +1,4 @@
-# Envoy as one address for three brokers, with TLS on both sides. docs/operations/deployment.md explains the
+# Envoy as one address for three brokers, with TLS on both sides. docs/reference/proxies.md explains the
 # settings. /run/tls has ca.pem, proxy.crt and proxy.key.
 layered_runtime:
   layers:

@@ -1,4 +1,4 @@
-# Traefik as one address for three brokers, with TLS on both sides. docs/operations/deployment.md explains the
+# Traefik as one address for three brokers, with TLS on both sides. docs/reference/proxies.md explains the
 # settings. Mount this folder at /etc/traefik. /run/tls has ca.pem, proxy.crt and proxy.key.
 global:
   checkNewVersion: false

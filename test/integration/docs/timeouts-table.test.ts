@@ -1,9 +1,9 @@
-// Compares the timeouts under "Who watches whom" in the architecture page with the settings and the sources.
+// Compares the timeouts under "Who watches whom" in the reference with the settings and the sources.
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { brokerConfigs, consumerConfigs, producerConfigs } from '@tidemark/config';
 
-const PAGE = new URL('../../../docs/internals/architecture.md', import.meta.url);
+const PAGE = new URL('../../../docs/reference/failures.md', import.meta.url);
 const SETTINGS: Readonly<Record<string, { readonly default?: unknown }>> = {
   ...producerConfigs.specs,
   ...consumerConfigs.specs,
@@ -12,7 +12,7 @@ const SETTINGS: Readonly<Record<string, { readonly default?: unknown }>> = {
 
 /** Each value that is written like "9 s (`name`)", with the source to which its row links. */
 function documentedValues(): { name: string; value: number; source: string }[] {
-  const section = readFileSync(PAGE, 'utf8').split('### Who watches whom')[1]!;
+  const section = readFileSync(PAGE, 'utf8').split('## Who watches whom')[1]!;
   return [...section.matchAll(/^\| \[.+?\]\((.+?)\).*$/gm)].flatMap(([row, source]) =>
     [...row.matchAll(/([\d.]+)( s)? \(`(.+?)`\)/g)].flatMap(([, number, unit, names]) =>
       names!.split('`, `').map((name) => {

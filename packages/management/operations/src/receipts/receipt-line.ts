@@ -1,5 +1,6 @@
 // A line of a receipt file: the leader's acknowledgement of up to 1,000 consecutive records, as compact JSON.
-// docs/operations/records.md describes the checksums. Fields may be added, but existing ones must not change.
+// docs/reference/command-line.md describes the checksums. Fields may be added, but existing ones must not
+// change.
 
 export interface ReceiptLine {
   readonly topic: string;
