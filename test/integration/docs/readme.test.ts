@@ -1,5 +1,6 @@
-// The README's walk-through without Docker and grpcurl: three local processes stand in for the containers,
-// and `buf` sends the gRPC requests. pip takes the dependencies from `make client-tools`.
+// The walk-throughs of the README and the deployment page, without Docker and grpcurl: three local processes
+// stand in for the containers, and `buf` sends the gRPC requests. pip takes the dependencies from
+// `make client-tools`.
 import { expect } from 'chai';
 import { hasClientTools, PYTHON } from '../../clients/toolchains.ts';
 import { eventually } from '../../eventually.ts';
@@ -20,10 +21,10 @@ grpcurl() {
     $buf curl --protocol grpc --http2-prior-knowledge -d @- "http://$address/$method"
 }`;
 
-describe('the walk-through of the README @extended', () => {
+describe('the walk-throughs with the compose cluster @extended', () => {
   let cluster: Cluster;
 
-  before(async () => {
+  beforeEach(async () => {
     const settings = {
       ...ONLY_KILLS_FAIL_OVER,
       'group.initial.rebalance.delay.ms': '0',
@@ -36,7 +37,7 @@ describe('the walk-through of the README @extended', () => {
   afterEach(function () {
     if (this.currentTest?.state === 'failed') process.stderr.write(cluster.stderr);
   });
-  after(() => cluster.dispose());
+  afterEach(() => cluster.dispose());
 
   async function standIn(command: string, run: (command: string) => Promise<string>): Promise<boolean> {
     const { server } = cluster.node(3);
@@ -47,6 +48,17 @@ describe('the walk-through of the README @extended', () => {
         .to.match(/"offset"/)
         .and.not.match(/"error"/);
     } else if (command === 'docker compose stop node3') await server.stop();
+    else if (command === 'docker compose kill node3') {
+      await server.kill();
+      // A reader types the next command after the failover.
+      const admin = cluster.admin();
+      await eventually('node 3 has left the in-sync replicas', async () => {
+        const topics = await Promise.all(['orders', 'payments'].map((name) => admin.topics.describe(name)));
+        const partitions = topics.flatMap((topic) => topic.partitions);
+        return partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === 2) || undefined;
+      });
+    } else if (command === 'tidemark cluster health')
+      await eventually('the cluster is healthy', () => run(command).catch(() => undefined));
     else if (command === 'docker compose up -d --wait node3') {
       await server.restart();
       await eventually(
@@ -57,15 +69,21 @@ describe('the walk-through of the README @extended', () => {
     return true;
   }
 
-  it('prints what the README shows', async function () {
-    needs(this, 'client-tools', await hasClientTools());
-    const environment = { ...cleanEnvironment(), TIDEMARK_BROKERS: cluster.addresses().join(',') };
-    const commands = await followReadme({
+  const follow = (page: string): Promise<number> =>
+    followReadme({
+      page,
       address: cluster.node(1).address,
-      environment,
+      environment: { ...cleanEnvironment(), TIDEMARK_BROKERS: cluster.addresses().join(',') },
       prelude: PRELUDE,
       standIn,
     });
-    expect(commands).to.be.above(12);
+
+  it('prints what the README shows', async function () {
+    needs(this, 'client-tools', await hasClientTools());
+    expect(await follow('README.md')).to.be.above(12);
+  });
+
+  it('prints what the deployment page shows', async () => {
+    expect(await follow('docs/operations/deployment.md')).to.be.above(15);
   });
 });

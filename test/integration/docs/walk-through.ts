@@ -15,6 +15,8 @@ const SESSION = /^```console\n([^]*?)^```$/gm;
 const DEFINITION = /^(export |\w+\(\) \{)/;
 
 export interface WalkThroughOptions {
+  /** Another page to follow, as a path from the root of the repository. */
+  readonly page?: string;
   /** Replaces the address of the first node. */
   readonly address: string;
   readonly environment: NodeJS.ProcessEnv;
@@ -29,8 +31,8 @@ export interface WalkThroughOptions {
  * Resolves with the number of commands. The output of a command is compared only if the README shows some.
  */
 export async function followReadme(options: WalkThroughOptions): Promise<number> {
-  const { address, environment: env, prelude = '', standIn, signal } = options;
-  const readme = (await readFile(join(ROOT, 'README.md'), 'utf8')).replaceAll(README_ADDRESS, address);
+  const { page = 'README.md', address, environment: env, prelude = '', standIn, signal } = options;
+  const readme = (await readFile(join(ROOT, page), 'utf8')).replaceAll(README_ADDRESS, address);
   const steps = [...readme.matchAll(SESSION)].flatMap(([, session]) => session!.split(/^\$ /m).slice(1));
   // The reader saves the programs in the clone, which a test must not change.
   const folder = await mkdtemp(join(tmpdir(), 'tidemark-readme-'));
@@ -59,7 +61,7 @@ export async function followReadme(options: WalkThroughOptions): Promise<number>
       else if ((await standIn?.(command, run)) !== true) {
         const output = await run(command, /^error:/m.test(shown) ? 1 : 0);
         if (shown !== '' && withoutTimes(output) !== withoutTimes(shown))
-          throw new Error(`\`${command}\` printed:\n${output}\nThe README shows:\n${shown}`);
+          throw new Error(`\`${command}\` printed:\n${output}\n${page} shows:\n${shown}`);
       }
     }
     return steps.length;
