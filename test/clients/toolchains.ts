@@ -43,8 +43,14 @@ export async function buildProgram(
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   if (language === 'python')
     return (...args) => new Program([PYTHON, 'app.py', ...args], folder, PYTHON_VARIABLES);
+  await createGoModule(folder, Object.values(files).some((text) => text.includes('"tidemark/otel"')));
+  await go(folder, 'build', '-ldflags=-s');
+  return (...args) => new Program(['./app', ...args], folder);
+}
+
+/** Makes `folder` the module `app`, which can import the library, and with `traces` also `tidemark/otel`. */
+export async function createGoModule(folder: string, traces = false): Promise<void> {
   // The library's own requirements stand in for `go mod tidy`, which needs the network.
-  const traces = Object.values(files).some((text) => text.includes('"tidemark/otel"'));
   for (const file of ['go.mod', 'go.sum'])
     cpSync(join(CLIENTS, traces ? 'go/otel' : 'go', file), join(folder, file));
   await go(
@@ -56,6 +62,4 @@ export async function buildProgram(
     `-replace=tidemark=${CLIENTS}/go`,
     ...(traces ? ['-require=tidemark/otel@v0.0.0', `-replace=tidemark/otel=${CLIENTS}/go/otel`] : []),
   );
-  await go(folder, 'build', '-ldflags=-s');
-  return (...args) => new Program(['./app', ...args], folder);
 }

@@ -179,11 +179,11 @@ export const start: () => Promise<TestCluster> = () => startCluster({ brokers: 3
     const page = await readFile(join(ROOT, 'docs/guides/getting-started.md'), 'utf8');
     await mkdir(join(project.folder, 'shop'));
     await project.write('shop/package.json', '{ "type": "module" }');
-    for (const [, name, code] of page.matchAll(/^`([\w.]+\.js)`[^`]*```js\n([^]*?)^```$/gm))
+    for (const [, name, code] of page.matchAll(/^`([\w.]+\.js)`:\n\n```js\n([^]*?)^```$/gm))
       await project.write(`shop/${name!}`, code!.replaceAll(DEFAULT_ADDRESS, server.address));
-    const [, shown] = /^\$ node main\.js\n([^$`]+)/m.exec(page)!;
-    expect(await project.run(process.execPath, ['shop/main.js'])).to.equal(shown);
-    await project.run(process.execPath, ['--test', 'shop/shop.test.js']);
+    const [, shown] = /^\$ node send\.js\n([^$`]+)/m.exec(page)!;
+    expect(await project.run(process.execPath, ['shop/send.js'])).to.equal(shown);
+    await project.run(process.execPath, ['--test', 'shop/mail.test.js']);
   });
 
   it('run all README examples', async () => {
