@@ -1,4 +1,4 @@
-// Runs the programs of docs/guides/clients.md. `make suite NAME=clients` also runs those in Java.
+// Runs the programs of docs/reference/stubs.md. `make suite NAME=clients` also runs those in Java.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,14 +7,14 @@ import { connect } from '@tidemark/client';
 import { checks, startFixture, type Fixture } from '../../clients/example-checks.ts';
 import { buildExample } from '../../clients/examples.ts';
 
-const GUIDE = new URL('../../../docs/guides/clients.md', import.meta.url);
+const PAGE = new URL('../../../docs/reference/stubs.md', import.meta.url);
 
-describe('the guide to clients', () => {
+describe('the page about generated stubs', () => {
   it('shows only code from the example that it links before each block', () => {
-    const guide = readFileSync(GUIDE, 'utf8');
-    const blocks = [...guide.matchAll(/\(([^()]+)\):\n\n```js\n(.*?)```/gs)];
-    expect(blocks).to.have.length(guide.match(/^```(python|go|java|js)$/gm)!.length);
-    for (const [, link, code] of blocks) expect(readFileSync(new URL(link!, GUIDE), 'utf8')).to.contain(code);
+    const page = readFileSync(PAGE, 'utf8');
+    const blocks = [...page.matchAll(/\(([^()]+)\):\n\n```js\n(.*?)```/gs)];
+    expect(blocks).to.have.length(page.match(/^```(python|go|java|js)$/gm)!.length);
+    for (const [, link, code] of blocks) expect(readFileSync(new URL(link!, PAGE), 'utf8')).to.contain(code);
   });
 
   describe('the example in Node @extended', () => {
