@@ -44,7 +44,7 @@ describe('the durability demo', () => {
     expect(stdout).to.contain('PASSED');
   });
 
-  it('has the same outcomes in the guide', async () => {
-    expectTradeOff(await readFile(join(ROOT, 'docs/guides/durability.md'), 'utf8'));
+  it('has the same outcomes in the documented run', async () => {
+    expectTradeOff(await readFile(join(ROOT, 'docs/internals/fault-tests.md'), 'utf8'));
   });
 });
