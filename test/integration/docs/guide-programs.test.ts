@@ -60,9 +60,9 @@ describe('the programs in the guides @extended', () => {
     });
   }
 
-  it('write one invoice for each order with the program of transactions.md', async () => {
-    const page = await readFile(join(ROOT, 'docs/guides/transactions.md'), 'utf8');
-    const { code } = examplesIn('transactions.md', page)[0]!;
+  it('write one invoice for each order with the program of node.md', async () => {
+    const page = await readFile(join(ROOT, 'docs/reference/node.md'), 'utf8');
+    const { code } = examplesIn('node.md', page).find((each) => each.code.includes('tx.sendOffsets'))!;
     for (const topic of ['orders', 'invoices'])
       await server.cli(['topic', 'create', topic, '--partitions', '1']);
     const read = ['consume', 'invoices', '-X', 'isolation.level=read_committed'];

@@ -1,4 +1,4 @@
-// Runs the outbox relay of the guide to transactions, with the guide's own SQL, on PostgreSQL and a broker.
+// Runs the outbox relay of the reference to transactions, with the guide's own SQL, on PostgreSQL and a broker.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -12,8 +12,8 @@ import { ROOT } from './installed-project.ts';
 
 type Batch = readonly { readonly batch: string; readonly event: string }[];
 
-describe('the outbox relay of the guide @extended', () => {
-  const page = readFileSync(join(ROOT, 'docs/guides/transactions.md'), 'utf8');
+describe('the outbox relay of the reference @extended', () => {
+  const page = readFileSync(join(ROOT, 'docs/reference/stubs.md'), 'utf8');
   const [CREATE = '', TAKE = '', DELETE = ''] = [...page.matchAll(/```sql\n([^`]*)```/g)].map(
     ([, sql]) => sql,
   );
