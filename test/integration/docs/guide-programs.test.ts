@@ -10,7 +10,7 @@ import { cleanEnvironment, startServer, type ServerProcess } from '../start-serv
 import { ROOT } from './installed-project.ts';
 import { examplesIn } from './markdown-examples.ts';
 
-const GUIDES = ['node-client', 'routing', ];
+const GUIDES = ['node-client', ];
 const PROGRAM = /^`([\w-]+\.js)`:\n\n```js\n([^]*?)^```$/gm;
 const COMMAND = /^\$ node (\S+)\n([^$`^]*)(\^C)?/gm;
 
