@@ -158,5 +158,9 @@ describe('transactions of the client library', () => {
     expect(written.map(({ value }) => value)).to.deep.equal(['invoice for a']);
     running.kill('SIGINT');
     expect(await once(running, 'exit')).to.deep.equal([0, null]);
+    await writer().send({ topic: 'parcels', value: 'b' });
+    start(example);
+    const next = await audit.poll({ timeoutMs: 30_000 });
+    expect(next.map(({ value }) => value)).to.deep.equal(['invoice for b']);
   });
 });

@@ -11,7 +11,7 @@ import { parseGuide, stepsIn, type GuidePage, type Step } from './guide-page.ts'
 import { GuideReader, installCommands, withFrames } from './guide-reader.ts';
 import { ROOT } from './installed-project.ts';
 
-const PAGES = ['guides/queue-service', 'guides/share-groups', 'guides/routing', 'guides/flows', 'guides/scheduled-records', 'guides/transactions', 'guides/job-queues', 'reference/node', 'guides/consumer-groups', 'guides/durability', 'guides/clients', 'guides/getting-started', ];
+const PAGES = ['guides/node-client', 'guides/queue-service', 'guides/share-groups', 'guides/routing', 'guides/flows', 'guides/scheduled-records', 'guides/transactions', 'guides/job-queues', 'reference/node', 'guides/consumer-groups', 'guides/durability', 'guides/clients', 'guides/getting-started', ];
 
 function read(page: string): GuidePage {
   try {
