@@ -1,7 +1,7 @@
 // Follows each guide once for each of its languages, and compares the output with the page. guide-page.ts
 // says what the blocks of a page mean.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -11,7 +11,10 @@ import { parseGuide, stepsIn, type GuidePage, type Step } from './guide-page.ts'
 import { GuideReader, installCommands, withFrames } from './guide-reader.ts';
 import { ROOT } from './installed-project.ts';
 
-const PAGES = ['guides/node-client', 'guides/queue-service', 'guides/share-groups', 'guides/routing', 'guides/flows', 'guides/scheduled-records', 'guides/transactions', 'guides/job-queues', 'reference/node', 'guides/consumer-groups', 'guides/durability', 'guides/clients', 'guides/getting-started', ];
+/** outbox-guide.test.ts, python-hosts.test.ts and the suite `migration` follow these guides. */
+const OWN_TESTS = ['outbox.md', 'python-hosts.md', 'migrating-from-kafka.md'];
+const GUIDES = readdirSync(join(ROOT, 'docs/guides')).filter((file) => file.endsWith('.md') && !OWN_TESTS.includes(file));
+const PAGES = [...GUIDES.map((file) => `guides/${file.replace('.md', '')}`), 'reference/node'];
 
 function read(page: string): GuidePage {
   try {
@@ -62,6 +65,7 @@ describe('the guides', () => {
     });
 
     for (const [name, page] of pages) {
+      if (page.steps.length === 0) continue;
       for (const language of page.languages) {
         it(`${name}.md with ${language}`, async () => {
           reader = new GuideReader(join(folder!, 'commands'), name, mkdtempSync(join(folder!, 'reader-')));

@@ -157,7 +157,7 @@ function declarePushCommand(host: ProgramHost, queues: Command): void {
         'after',
         `
 A 2xx response completes the job, and its JSON body is the result. 429 postpones the job, and 410 ends the command. Any other response fails the attempt.
-Jobs use no attempts while the receiver cannot be reached. All rules are in docs/guides/webhooks.md.`,
+Jobs use no attempts while the receiver cannot be reached. All rules are in docs/reference/http.md.`,
       ),
     async () => (await import('../commands/push/push.ts')).pushJobs,
   );
