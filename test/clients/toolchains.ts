@@ -43,7 +43,10 @@ export async function buildProgram(
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   if (language === 'python')
     return (...args) => new Program([PYTHON, 'app.py', ...args], folder, PYTHON_VARIABLES);
-  await createGoModule(folder, Object.values(files).some((text) => text.includes('"tidemark/otel"')));
+  await createGoModule(
+    folder,
+    Object.values(files).some((text) => text.includes('"tidemark/otel"')),
+  );
   await go(folder, 'build', '-ldflags=-s');
   return (...args) => new Program(['./app', ...args], folder);
 }

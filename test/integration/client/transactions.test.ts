@@ -129,7 +129,8 @@ describe('transactions of the client library', () => {
 
   it('continue at once after a crash in the example of the documentation, which stops cleanly @extended', async () => {
     const page = await readFile(join(ROOT, 'docs/reference/node.md'), 'utf8');
-    const example = examplesIn('node.md', page).find(({ code }) => code.includes('tx.sendOffsets'))!
+    const example = examplesIn('node.md', page)
+      .find(({ code }) => code.includes('tx.sendOffsets'))!
       .code.replace("'localhost:9290'", JSON.stringify(cluster.brokers[0]))
       .replaceAll("'orders'", "'parcels'")
       .replaceAll("'invoices'", "'receipts'")

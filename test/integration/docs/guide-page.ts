@@ -52,7 +52,8 @@ export function parseGuide(markdown: string): GuidePage {
       if (labels !== undefined) fail('the previous tabs are not closed');
       [labels, awaitingOutput] = [[], []];
     } else if (tabs !== undefined) {
-      if (!/^Node,Python,Go(,curl)?$/.test(String(labels))) fail('tabs must be Node, Python, Go, and maybe curl');
+      if (!/^Node,Python,Go(,curl)?$/.test(String(labels)))
+        fail('tabs must be Node, Python, Go, and maybe curl');
       labels = undefined;
     } else if (label !== undefined) {
       (labels ?? fail('the label is outside of tabs')).push(label as Language);
@@ -103,10 +104,14 @@ function requireUseOfFiles(steps: readonly Step[]): void {
   }
 }
 
-/** Only Node runs the `sh` blocks after the last tabs, because nothing of another language depends on them. */
+/**
+ * Only Node runs the `sh` blocks after the last tabs, because nothing of another language depends on them.
+ */
 export function stepsIn({ steps }: GuidePage, language: Language): Step[] {
   const own = steps.filter(({ tab }) => tab === undefined || tab === language);
   if (language === 'Node') return own;
-  const last = own.findLastIndex((step) => step.tab !== undefined || ('output' in step && step.output !== undefined));
+  const last = own.findLastIndex(
+    (step) => step.tab !== undefined || ('output' in step && step.output !== undefined),
+  );
   return own.slice(0, last + 1);
 }

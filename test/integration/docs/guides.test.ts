@@ -13,7 +13,9 @@ import { ROOT } from './installed-project.ts';
 
 /** outbox-guide.test.ts, python-hosts.test.ts and the suite `migration` follow these guides. */
 const OWN_TESTS = ['outbox.md', 'python-hosts.md', 'migrating-from-kafka.md'];
-const GUIDES = readdirSync(join(ROOT, 'docs/guides')).filter((file) => file.endsWith('.md') && !OWN_TESTS.includes(file));
+const GUIDES = readdirSync(join(ROOT, 'docs/guides')).filter(
+  (file) => file.endsWith('.md') && !OWN_TESTS.includes(file),
+);
 const PAGES = [...GUIDES.map((file) => `guides/${file.replace('.md', '')}`), 'reference/node'];
 
 function read(page: string): GuidePage {

@@ -19,7 +19,9 @@ describe('the guide to the HTTP API @extended', () => {
     const options = ['--port', '0', '--kafka-port', '0', '--allow-origin', ORIGIN, '-o', 'json'];
     dev = new Program([process.execPath, CLI, 'dev', ...options], ROOT);
     await dev.until(() => dev!.lines.length > 0);
-    const http = new HttpClient((JSON.parse(dev.lines[0]!) as { addresses: { CLIENT: string } }).addresses.CLIENT);
+    const http = new HttpClient(
+      (JSON.parse(dev.lines[0]!) as { addresses: { CLIENT: string } }).addresses.CLIENT,
+    );
     const statusFor = async (origin: string) =>
       (await http.post('/v1/topics/page/records', '1', { origin })).status;
     expect([await statusFor(ORIGIN), await statusFor('http://localhost:1')]).to.deep.equal([200, 403]);

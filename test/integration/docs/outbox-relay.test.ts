@@ -1,4 +1,5 @@
-// Runs the outbox relay of the reference to transactions, with the guide's own SQL, on PostgreSQL and a broker.
+// Runs the outbox relay of the reference to transactions, with the guide's own SQL, on PostgreSQL and a
+// broker.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
