@@ -1,7 +1,7 @@
-# The targets work in a fresh clone with Node >= 20.19 and npm. Those for clients/ also need Python 3.11 and Go 1.26.
+# The targets work in a fresh clone with Node >= 20.19 and npm. Those for clients/ and `docs` also need Python 3.11 and Go 1.26.
 # `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build format generate generate-clients client-tools check-clients docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack release-files publish clean
+.PHONY: help build format generate generate-clients client-tools check-clients docs-tools docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack release-files publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-build check-format check-generated check-lint check-types check-unused run-tests
 BIN := node_modules/.bin
@@ -60,8 +60,11 @@ check-clients: build ## Check their types and stubs, and run their own tests wit
 	clients/python/check.sh
 	clients/go/check.sh
 
-docs: build ## Write the API reference of the client to dist/api
-	$(BIN)/typedoc --options tools/build/typedoc.json
+docs-tools: ## Download the generators of the documentation site
+	tools/site/install-tools.sh
+
+docs: build docs-tools ## Write the documentation site to dist/site: ARGS='--base /tidemark/'
+	node tools/site/build.js $(ARGS)
 
 verify: node_modules/.package-lock.json ## Check formatting, generated files, types, lint and unused code
 	@$(MAKE) --no-print-directory -j2 check-build check-format check-generated check-lint check-types check-unused
@@ -160,4 +163,4 @@ publish: pack ## Publish the packages that are not in the registry yet: ARGS=--d
 	node tools/build/publish.js $(ARGS)
 
 clean: ## Remove build output and node_modules
-	rm -rf packages/*/dist packages/*/*/dist tools/*/dist dist coverage node_modules
+	rm -rf packages/*/dist packages/*/*/dist tools/*/dist dist coverage node_modules tools/site/node_modules

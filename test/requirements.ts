@@ -6,6 +6,7 @@ const REQUIREMENTS = {
   cc: 'a C compiler: apt-get install gcc libc6-dev',
   chromium: 'Chromium or Chrome: apt-get install chromium fonts-liberation',
   curl: 'curl 7.82 or newer with HTTP/2: apt-get install curl',
+  'docs-tools': 'Python 3.11, Go 1.26 and the generators of the site: make docs-tools',
   helm: 'Helm: micromamba install -c conda-forge kubernetes-helm, or see https://helm.sh/docs/intro/install',
   jq: 'curl 7.82 and jq: apt-get install curl jq',
   kcat: 'kcat: apt-get install kcat',

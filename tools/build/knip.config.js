@@ -27,7 +27,7 @@ export default {
         'tools/{chaos,release/*}/main.ts',
         'tools/chaos/kafka/clients/client.ts',
         'tools/build/{sync-*,bundle-*,console-screenshots,pack,publish,run-tests,test-worker}.js',
-        'tools/build/{oxlint.*,lint-plugin,wrap-comments}.js',
+        'tools/build/{oxlint.*,lint-plugin,typedoc-plugin,wrap-comments}.js',
       ],
       // Other programs load the exports of these entries.
       includeEntryExports: false,
@@ -37,13 +37,18 @@ export default {
         'oxlint',
         'oxlint-tsgolint',
         'tsx',
-        'typedoc',
         'typedoc-plugin-missing-exports',
         'typescript-native',
       ],
     },
     'packages/**': { entry: ENTRIES },
     'tools/*': { entry: ENTRIES },
+    // Its packages need not be installed. It copies the files of these two by their paths.
+    'tools/site': {
+      entry: ['build.js', '.vitepress/{config,theme/index}.js'],
+      includeEntryExports: false,
+      ignoreDependencies: ['@mermaid-js/tiny', 'swagger-ui-dist'],
+    },
     // Its index is published.
     'packages/testing': { entry: ENTRIES, includeEntryExports: false },
     // It loads the files of this package by their paths.

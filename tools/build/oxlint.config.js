@@ -176,6 +176,7 @@ export default {
         'typescript/restrict-template-expressions': 'off',
       },
     },
+    { files: ['**/.vitepress/theme/*.js'], env: { browser: true } },
     {
       files: ['**/*.{ts,cts,tsx}'],
       rules: {
