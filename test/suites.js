@@ -19,6 +19,7 @@ await runProgram({
     monitoring: () => import('./deploy/monitoring/scenario.js'),
     proxies: () => import('./proxies/scenario.ts'),
     'rolling-restart': () => import('./deploy/rolling-restart/scenario.js'),
+    shop: () => import('./deploy/shop/scenario.js'),
     upgrade: () => import('./upgrade/scenario.js'),
   },
 });

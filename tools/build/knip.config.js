@@ -18,7 +18,8 @@ export default {
     '.': {
       entry: [
         '{test,tools}/**/*.test.ts',
-        'examples/*/{demo,main,replier}.{js,ts}',
+        'examples/*/{demo,replier}.js',
+        'examples/shop/{mail-provider,mailer/main,mailer/mailer.test}.mjs',
         'examples/{node,tutorials/*}/*.{js,mjs}',
         'test/clients/drivers/node/main.ts',
         'test/compatibility/write-fixtures.ts',

@@ -1,110 +1,105 @@
-// Runs examples/shop in real processes while workers and a broker are killed.
-import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import { once } from 'node:events';
+// Runs the unit tests of examples/shop, and the shop itself in plain processes while its parts crash.
+// `make suite NAME=shop` does the latter with its compose file.
 import { readFileSync } from 'node:fs';
-import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { expect } from 'chai';
-import { transformSync } from 'esbuild';
-import { Consumer, stringDeserializer } from '@tidemark/client';
-import { startCluster, type TestCluster } from '@tidemark/testing';
-import { eventually } from '../../eventually.ts';
+import type { Page } from 'playwright-core';
+import { connect } from '@tidemark/client';
+import { findPostgres, Postgres } from '@tidemark/harness';
+import { Program } from '../../clients/program.ts';
+import { GO_VARIABLES, hasClientTools, PYTHON, PYTHON_VARIABLES } from '../../clients/toolchains.ts';
+import { CLI, SHOP, ShopProcesses } from '../../deploy/shop/processes.ts';
+import { checkBooks, orderThroughCrashes } from '../../deploy/shop/trial.ts';
+import { needs } from '../../requirements.ts';
+import { WebSite } from '../http/web-site.ts';
 
-const SHOP = fileURLToPath(new URL('../../../examples/shop/shop.ts', import.meta.url));
-/** Removing the types here saves each process a loader, which would double its CPU time. */
-const PROGRAM = transformSync(readFileSync(SHOP), { loader: 'ts', target: 'es2023' }).code;
-/** Killed workers are replaced sooner than by default. */
-const SETTINGS = {
-  'group.consumer.session.timeout.ms': '4000',
-  'group.consumer.heartbeat.interval.ms': '1000',
-  'group.share.record.lock.duration.ms': '4000',
-};
+async function expectSuccess(folder: string, command: readonly string[], variables = {}): Promise<void> {
+  const program = new Program(command, join(SHOP, folder), variables);
+  expect(await program.end(), `${program.lines.join('\n')}\n${program.stderr}`).to.equal(0);
+}
 
 describe('the example shop @extended', () => {
-  let cluster: TestCluster | undefined;
-  const children: ChildProcessWithoutNullStreams[] = [];
-  const lines: string[] = [];
-  let warnings = '';
-  after(async () => {
-    for (const child of children) child.kill('SIGKILL');
-    await cluster?.stop();
+  let postgres: Postgres | undefined;
+  before(async function () {
+    needs(this, 'client-tools', await hasClientTools());
+    needs(this, 'postgresql', findPostgres() !== undefined);
+    postgres = await Postgres.create(findPostgres()!);
+    await postgres.start();
   });
+  after(() => postgres?.dispose());
 
-  function start(command: 'order' | 'work'): ChildProcessWithoutNullStreams {
-    const env = { ...process.env, TIDEMARK_BROKERS: cluster!.brokers.join() };
-    const child = spawn(process.execPath, ['--input-type=module', '--eval', PROGRAM, SHOP, command], { env });
-    createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
-    child.stderr.on('data', (data) => (warnings += String(data)));
-    children.push(child);
-    return child;
-  }
-  const printed = (prefix: string): string[] =>
-    lines.filter((line) => line.startsWith(prefix)).map((line) => line.slice(prefix.length));
-  const until = (what: string, isTrue: () => boolean | Promise<boolean>): Promise<true> =>
-    eventually(what, async () => ((await isTrue()) ? true : undefined)).catch((cause: unknown) => {
-      throw new Error(`${String(cause)}\n${warnings}`, { cause });
-    });
-
-  async function committed(topic: string): Promise<readonly string[]> {
-    const config = { 'isolation.level': 'read_committed' } as const;
-    const consumer = new Consumer({
-      brokers: cluster!.brokers,
-      config,
-      valueDeserializer: stringDeserializer,
-    });
-    const at = { topic, partition: 0 };
-    const [end] = await consumer.endOffsets([at]);
-    consumer.assign([{ ...at, position: 'start' }]);
-    const values: string[] = [];
-    for await (const batch of consumer.batches({ withEmpty: true })) {
-      for (const { value } of batch) values.push(value!);
-      if (batch.lastOffset + 1 >= end!.offset) break;
-    }
-    await consumer.close();
-    return values;
-  }
-
-  it('is short and has no dotted setting', () => {
-    const source = readFileSync(SHOP, 'utf8');
-    expect(source.split('\n').length).to.be.below(80);
-    expect(source).not.to.match(/'[a-z]+(\.[a-z]+)+'/);
-  });
-
-  it('bills each order once and mails each invoice, while workers and a broker are killed', async () => {
-    cluster = await startCluster({ settings: SETTINGS });
-    const customer = start('order');
-    const first = start('work');
-    customer.stdin.write(`coal\n${'tea\n'.repeat(30)}`);
-    await until('the first mails', () => printed('mailed invoice ').length >= 5);
-    first.kill('SIGKILL');
-
-    const second = start('work');
-    await until('more orders', () => printed('ordered ').length === 30);
-    customer.stdin.write('jam\n'.repeat(30));
-    await until('more orders', () => printed('ordered ').length >= 35);
-    await cluster.broker(1).kill();
-    await cluster.broker(1).restart();
-    await until('orders after the restart', () => printed('ordered ').length >= 50);
-    second.kill('SIGKILL');
-
-    const third = start('work');
-    customer.stdin.end('tea\n'.repeat(10));
-    await until('the end of the customer', () => customer.exitCode !== null && customer.stdout.readableEnded);
-    expect(customer.exitCode, warnings).to.equal(0);
-    const ids = printed('ordered ').sort();
-    expect(ids).to.have.length(70);
-    expect(lines).to.include('we do not sell coal');
-    await until('all mails', () => new Set(printed('mailed invoice ')).size === ids.length);
-    third.kill('SIGTERM');
-    expect(await once(third, 'exit'), warnings).to.deep.equal([0, null]);
-
-    const billed = async (): Promise<string[]> =>
-      (await committed('invoices')).map((value) => (JSON.parse(value) as { orderId: string }).orderId).sort();
-    await until('all invoices', async () => (await billed()).length >= ids.length);
-    expect(await billed()).to.deep.equal(ids);
-    expect((await committed('mails')).filter((value) => value.includes('invoice'))).to.have.length(
-      ids.length,
+  it('names the versions of Python packages that are tested', () => {
+    const linesOf = (path: string): string[] => readFileSync(join(SHOP, path), 'utf8').trim().split('\n');
+    expect(linesOf('../../test/clients/requirements.txt')).to.include.members(
+      linesOf('web/requirements.txt'),
     );
-    expect(printed('mailed reminder ')).to.deep.equal([]);
+  });
+
+  it('passes the unit tests of the web service', async () => {
+    await postgres!.run('createdb', ['unit']);
+    await expectSuccess('web', [PYTHON, '-m', 'pytest', '-p', 'no:cacheprovider'], {
+      ...PYTHON_VARIABLES,
+      TEST_DATABASE_URL: postgres!.url('unit'),
+      TIDEMARK_COMMAND: `"${process.execPath}" "${CLI}"`,
+    });
+  });
+
+  it('passes the unit tests of billing', () => expectSuccess('billing', ['go', 'test'], GO_VARIABLES));
+
+  it('passes the unit tests of the mailer', () =>
+    expectSuccess('mailer', [process.execPath, '--test', 'mailer.test.mjs']));
+
+  describe('after a broker, the database and each service have crashed under orders', () => {
+    const site = new WebSite();
+    let shop: ShopProcesses | undefined;
+    let page: Page;
+    let confirmed: string[];
+
+    before(async function () {
+      await site.start(this);
+      shop = new ShopProcesses(postgres!);
+      await shop.start();
+      page = await site.open(shop.url);
+      page.setDefaultTimeout(120_000);
+      await page.getByLabel('Item').selectOption('honey');
+      await page.getByLabel('Quantity').fill('3');
+      await page.getByRole('button').click();
+      const ownOrder = await page
+        .locator('tr', { hasText: /3 × honey.*20\.70 EUR.*sent/ })
+        .getAttribute('id');
+      const others = await orderThroughCrashes(shop).catch((cause: unknown) => {
+        throw new Error(`${String(cause)}\n${shop!.log}`, { cause });
+      });
+      confirmed = [ownOrder!, ...others];
+    });
+    after(async () => {
+      await site.close();
+      await shop?.stop();
+    });
+
+    it('has billed and mailed each order once', () => checkBooks(shop!, confirmed));
+
+    it('shows every step of every order on a page that was open all the time', async () => {
+      const complete = page.locator('tbody tr', { hasText: /×.*EUR.*sent/ });
+      await complete.nth(confirmed.length - 1).waitFor();
+      expect(await page.locator('tbody tr').count()).to.equal(confirmed.length);
+      await page.getByText('(live)').waitFor();
+      const folder = process.env['SCREENSHOTS'];
+      if (folder !== undefined) await page.screenshot({ path: join(folder, 'shop.png') });
+    });
+
+    it('stops its workers cleanly', async () => {
+      expect(await shop!.end('billing', 'SIGTERM'), shop!.log).to.equal(0);
+      expect(await shop!.end('mailer', 'SIGTERM'), shop!.log).to.equal(0);
+    });
+
+    // This test comes last, because it spoils the books.
+    it('fails the check of the books if an order is billed twice', async () => {
+      const tidemark = connect(shop!.brokers);
+      await tidemark.topic('invoices').send({ orderId: confirmed[0], cents: 2070 });
+      await tidemark.close();
+      const outcome = await checkBooks(shop!, confirmed).catch(String);
+      expect(outcome).to.include(`the invoices are wrong. Extra: [${confirmed[0]}|2070]. Missing: [].`);
+    });
   });
 });

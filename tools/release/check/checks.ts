@@ -174,6 +174,7 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   { ...suite('libraries', CLIENT_TOOLS), isExclusive: true },
   suite('rolling-restart', {}, /\d+ of \d+ sent/, /slowest acknowledgement [\d.]+ s/),
   suite('fuzz'),
+  suite('shop', { ...DOCKER, ...programs('go') }),
   suite('migration', programs('java', 'javac', 'mvn'), /\d+ planted differences found/),
   ...OPTIONAL.map((check) => ({ ...check, isOptional: true })),
   seeds,
