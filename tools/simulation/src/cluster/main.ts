@@ -1,8 +1,8 @@
 // `make sim`: runs seeds of the simulated cluster on all cores. Progress goes to stderr. The last line of
 // stdout is the result, and the exit code is 1 if a checker reported a violation. After an interrupt, running
-// seeds finish before the results are printed.
+// seeds finish before the results are printed. They also do after `--minutes`, which is no error.
 //
-//   node tools/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE|FOLDER] [--profile NAME] [--clients] [--job copies|queue|later|routing|connect|gateway|results|memory|all] [--strict]
+//   node tools/simulation/dist/cluster/main.js [--seeds N] [--from N] [--minutes N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE|FOLDER] [--profile NAME] [--clients] [--job copies|queue|later|routing|connect|gateway|results|memory|all] [--strict]
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -64,6 +64,7 @@ function options() {
     options: {
       seeds: { type: 'string', default: '100' },
       from: { type: 'string', default: '1' },
+      minutes: { type: 'string' },
       events: { type: 'string' },
       jobs: { type: 'string' },
       twice: { type: 'boolean', default: false },
@@ -98,6 +99,13 @@ function workersOf(jobs: string | undefined): number | undefined {
   throw new RangeError(`--jobs must be at least 1, but is "${jobs}"`);
 }
 
+/** Returns the time after which no further seed starts. */
+function durationMsOf(minutes: string | undefined): number {
+  if (minutes === undefined) return Infinity;
+  if (Number(minutes) > 0) return Number(minutes) * 60_000;
+  throw new RangeError(`--minutes must be above 0, but is "${minutes}"`);
+}
+
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
@@ -121,6 +129,7 @@ async function main(): Promise<void> {
   const totals: Totals = { seeds: 0, events: 0, violations: 0, processorMs: 0 };
   const work = emptyRunStats();
   const started = performance.now();
+  const endMs = started + durationMsOf(values.minutes);
   let lastProgress = 0;
   const interrupt = new AbortController();
   const rate = (): string => Math.round((totals.events / (performance.now() - started)) * 1_000).toString();
@@ -146,7 +155,7 @@ async function main(): Promise<void> {
         `\r${totals.seeds} of ${jobs.length} seeds, ${totals.events} events, ${rate()} a second `,
       );
     }
-    return !interrupt.signal.aborted;
+    return !interrupt.signal.aborted && performance.now() < endMs;
   };
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.once(signal, () => {
