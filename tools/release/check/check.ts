@@ -15,8 +15,7 @@ export interface CheckContext {
   /**
    * Runs one part of a long check and persists its result, which must be JSON. If an earlier run on this
    * commit has completed the part, returns the persisted result instead. A part that rejects is not
-   * persisted. With `--carry-over`, the parts of that earlier commit count, too. So `name` must change
-   * whenever the result could.
+   * persisted.
    */
   readonly part: <T>(name: string, work: () => Promise<T>) => Promise<T>;
 }

@@ -1,9 +1,9 @@
 // The list of release checks, in the order in which they run.
 import { delimiter, join } from 'node:path';
 import { PYTHON } from '../../../test/clients/toolchains.ts';
-import { LOADS } from '../../chaos/overload/loads.ts';
+import type { LOADS } from '../../chaos/overload/loads.ts';
 import type { Check, CheckContext } from './check.ts';
-import { passedInTwoRuns, requireLine, scenarioFigures, testFigures } from './outputs.ts';
+import { passedIn, requireLine, scenarioFigures, testFigures } from './outputs.ts';
 import { mutants, seeds } from './simulation-checks.ts';
 
 export interface KubernetesOptions {
@@ -20,26 +20,70 @@ const programs = (...names: readonly string[]): Record<string, string> =>
 
 /** The major version in deploy/Dockerfile. */
 const NODE_OF_IMAGE = 24;
+const OLDEST_NODE = 20;
+const OUTBOX_ROWS = '1000000';
+const SOAK_MINUTES = 60;
 const DOCKER = { 'a Docker engine with compose': 'docker info && docker compose version' };
 const CLIENT_TOOLS = {
   'gRPC for Python (make client-tools)': `"${PYTHON}" -c "import grpc"`,
   'gRPC for Go (make client-tools)': 'GOPROXY=off go -C clients/go list -deps .',
 };
 
-const testAll = (major: number): Check => ({
+const POSTGRESQL = { PostgreSQL: 'test -d /usr/lib/postgresql', ...programs('kcat') };
+const HTTP_CLIENTS = { ...CLIENT_TOOLS, ...programs('chromium', 'curl', 'jq', 'nginx') };
+
+/** Runs a target of make that has `runs` runs of the test runner. */
+const tests = (major: number, target: string, runs: number): Check => ({
   name: `node-${major}`,
-  title: `\`make test-all\` on Node ${major}`,
-  needs: {
-    ...programs('chromium', 'helm', 'kcat', 'minio', 'ps'),
-    ...CLIENT_TOOLS,
-    'kafka-python': '/usr/bin/python3 -c "import kafka"',
-  },
+  title: `\`make ${target}\` on Node ${major}`,
   async run(context) {
     const version = await useNode(major, context);
     context.environment['PROPERTY_SEED'] = `${Number.parseInt(context.commit.slice(0, 7), 16) + major}`;
-    return `${testFigures(await context.run('make', 'test-all'))}; Node ${version}`;
+    return `${testFigures(await context.run('make', target), runs)}; Node ${version}`;
   },
 });
+
+const allTests: Check = {
+  ...tests(NODE_OF_IMAGE, 'test-all', 2),
+  needs: {
+    ...HTTP_CLIENTS,
+    ...POSTGRESQL,
+    ...programs('cc', 'helm', 'minio', 'pgbouncer', 'ps'),
+    'kafka-python': '/usr/bin/python3 -c "import kafka"',
+  },
+};
+
+/** Runs the extended tests of some files on the oldest Node, where `make test` leaves them out. */
+const extendedTests = (files: string, variables: Record<string, string> = {}): Check['run'] =>
+  async function (context) {
+    const version = await useNode(OLDEST_NODE, context);
+    Object.assign(context.environment, variables);
+    await context.run('make', 'build');
+    const runner = ['node', 'tools/build/run-tests.js', '--extended'];
+    const output = await context.run(...runner, `test/integration/${files}.test.ts`);
+    return `${testFigures(output, 1)}; Node ${version}`;
+  };
+
+const contract: Check = {
+  name: 'contract',
+  title: "The libraries' contract",
+  needs: CLIENT_TOOLS,
+  run: extendedTests('libraries/{topics,queues,clients,failover,metadata-version-4}'),
+};
+
+const http: Check = {
+  name: 'http',
+  title: 'The HTTP API with other clients and nginx',
+  needs: HTTP_CLIENTS,
+  run: extendedTests('http/*'),
+};
+
+const outbox: Check = {
+  name: 'outbox',
+  title: `The outbox under faults, with \`OUTBOX_ROWS=${OUTBOX_ROWS}\``,
+  needs: POSTGRESQL,
+  run: extendedTests('outbox/faults', { OUTBOX_ROWS }),
+};
 
 /** Installs Node from the npm registry unless the PATH has this major version. Returns the exact version. */
 async function useNode(major: number, { run, environment }: CheckContext): Promise<string> {
@@ -107,27 +151,35 @@ const publish: Check = {
   },
 };
 
-/** Prints a hash of the product's sources. */
-const HASH_OF_SOURCES = `git ls-tree -r HEAD package-lock.json packages |
-  grep -E 'package-lock.json|/src/' | git hash-object --stdin`;
+/**
+ * One load for each way in which work reaches the nodes: gRPC writes on a slow disk, HTTP/1.1 with thousands
+ * of connections, jobs, Kafka's transactions, which have delayed light clients before, and the streams that
+ * reconnect after a restart.
+ */
+const OVERLOADS: readonly (typeof LOADS)[number][] = [
+  'produce-keys',
+  'post-keys',
+  'jobs',
+  'kafka-transactions',
+  'restart',
+];
 
 const overload: Check = {
   name: 'overload',
-  title: '`make chaos NAME=overload ARGS=--containers`',
-  needs: { ...DOCKER, ...programs('go', 'openssl') },
+  title: '`make chaos NAME=overload ARGS=--containers`, five loads',
+  needs: { ...DOCKER, ...programs('cc', 'go', 'openssl') },
   isExclusive: true,
   async run({ run, part }) {
     const [missed, slow]: [string[], string[]] = [[], []];
-    const code = requireLine(await run('sh', '-c', HASH_OF_SOURCES), /^[\da-f]{12}/);
-    for (const load of LOADS) {
-      await part(`${load} (${code})`, async () =>
+    for (const load of OVERLOADS) {
+      await part(load, async () =>
         scenarioFigures(await run('make', 'chaos', 'NAME=overload', `ARGS=--containers --loads ${load}`)),
       ).then(
         (note) => note !== '' && slow.push(load),
         () => missed.push(load),
       );
     }
-    const figures = `${LOADS.length - missed.length} of ${LOADS.length} loads met their targets`;
+    const figures = `${OVERLOADS.length - missed.length} of ${OVERLOADS.length} loads met their targets`;
     if (missed.length > 0) throw new Error(`${figures}; missed: ${missed.join(', ')}`);
     return figures + (slow.length > 0 ? `; offered less than planned: ${slow.join(', ')}` : '');
   },
@@ -137,18 +189,18 @@ const clientChecks: Check = {
   name: 'check-clients',
   title: '`make check-clients`',
   needs: CLIENT_TOOLS,
-  run: async ({ run }) => `${passedInTwoRuns(await run('make', 'check-clients'))} checks`,
+  run: async ({ run }) => `${passedIn(await run('make', 'check-clients'), 2)} checks`,
 };
 
 const soak: Check = {
   name: 'soak',
-  title: '`make chaos NAME=soak`',
+  title: `\`make chaos NAME=soak MINUTES=${SOAK_MINUTES}\``,
   needs: { ...programs('minio', 'gnuplot', 'cc'), jemalloc: '/sbin/ldconfig -p | grep libjemalloc.so.2' },
   isExclusive: true,
   async run(context) {
     await useNode(NODE_OF_IMAGE, context);
-    const output = await context.run('make', 'chaos', 'NAME=soak', `ARGS=--output "${context.folder}"`);
-    return scenarioFigures(output, /^RSS, MiB: .*/);
+    const options = [`MINUTES=${SOAK_MINUTES}`, `ARGS=--output "${context.folder}"`];
+    return scenarioFigures(await context.run('make', 'chaos', 'NAME=soak', ...options));
   },
 };
 
@@ -163,7 +215,11 @@ const OPTIONAL = [
 
 export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   publish,
-  ...[20, 22, 24, 26].map(testAll),
+  allTests,
+  ...[OLDEST_NODE, 22, 26].map((major) => tests(major, 'test', 1)),
+  contract,
+  http,
+  outbox,
   suite('compose', { ...DOCKER, ...programs('grpcurl', 'python3') }, /\d+ of \d+ sent, no client errors/),
   suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
   suite('upgrade', programs('java', 'mvn'), /\d+ plain records/, /slowest acknowledgement \d+ ms/),

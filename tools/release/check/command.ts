@@ -3,7 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 
-/** A command that runs for longer is considered hung. The longest one, the soak test, takes two hours. */
+/**
+ * A command that runs for longer is considered hung. The longest one, `make test-all`, takes about half of
+ * it.
+ */
 const LIMIT_MS = 3 * 3_600_000;
 /** The time between SIGTERM and SIGKILL, in which a suite removes its containers. */
 const GRACE_MS = 150_000;

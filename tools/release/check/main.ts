@@ -6,15 +6,19 @@ import { defineScenario, option, print, runProgram, UsageError } from '@tidemark
 import { releaseChecks } from './checks.ts';
 import { runChecks } from './run-checks.ts';
 
-/** Through these variables, the options of the outer make would reach the make of each check. */
-const MAKE_VARIABLE = /^(MAKE.*|MFLAGS|NAME|ARGS|SEEDS?|FROM|EVENTS|JOBS|MINUTES)$/;
+/**
+ * Through these variables, the options of the outer make would reach the make of each check. LIBRARY would
+ * leave out libraries.
+ */
+const DROPPED_VARIABLE = /^(MAKE.*|MFLAGS|NAME|ARGS|SEEDS?|FROM|EVENTS|JOBS|MINUTES|LIBRARY)$/;
 
 function checkEnvironment(): NodeJS.ProcessEnv {
   const cache = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache');
   const installedByCi = ['minio', 'helm', 'go'].map((program) => join(cache, 'tidemark', program, 'bin'));
   return {
-    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !MAKE_VARIABLE.test(name))),
-    PATH: [process.env['PATH'], ...installedByCi].join(delimiter),
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !DROPPED_VARIABLE.test(name))),
+    // Debian installs nginx and PgBouncer in /usr/sbin.
+    PATH: [process.env['PATH'], '/usr/sbin', ...installedByCi].join(delimiter),
   };
 }
 
@@ -28,10 +32,6 @@ const scenario = defineScenario({
         'run only these checks',
       )
       .list(),
-    carryOver: option.text(
-      'revision',
-      'use the results of this commit for the checks that --only leaves out',
-    ),
     status: option.flag('only check the prerequisites and write the table'),
     kubernetesLoad: option.text(
       'command',

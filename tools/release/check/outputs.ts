@@ -2,17 +2,18 @@
 // enough, because skipped tests and suites also exit with 0. Each function throws unless the output proves a
 // pass.
 
-/** Reads the output of `make test-all`, which ends each of its two tiers with a line of counts. */
-export const testFigures = (output: string): string => `${passedInTwoRuns(output)} tests, none skipped`;
+/** Reads the output of the test runner, which ends each of its `runs` with a line of counts. */
+export const testFigures = (output: string, runs: number): string =>
+  `${passedIn(output, runs)} tests, none skipped`;
 
-/** Adds up the two lines of counts in the output. */
-export function passedInTwoRuns(output: string): number {
-  const tiers = [...output.matchAll(/^(\d+) passed, (\d+) failed(, \d+ skipped)?$/gm)];
-  if (tiers.length !== 2)
-    throw new Error(`expected the counts of 2 tiers of tests, but found ${tiers.length}`);
-  for (const [line, passed, failed, skipped] of tiers)
+/** Adds up the lines of counts in the output, of which there must be `runs`. */
+export function passedIn(output: string, runs: number): number {
+  const counts = [...output.matchAll(/^(\d+) passed, (\d+) failed(, \d+ skipped)?$/gm)];
+  if (counts.length !== runs)
+    throw new Error(`expected the counts of ${runs} runs of tests, but found ${counts.length}`);
+  for (const [line, passed, failed, skipped] of counts)
     if (passed === '0' || failed !== '0' || skipped !== undefined) throw new Error(line);
-  return tiers.reduce((sum, [, passed]) => sum + Number(passed), 0);
+  return counts.reduce((sum, [, passed]) => sum + Number(passed), 0);
 }
 
 /**

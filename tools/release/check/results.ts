@@ -4,8 +4,6 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from '
 import { dirname, join } from 'node:path';
 
 export interface Result {
-  /** The commit that was tested. It is an earlier one if the operator has carried the result over. */
-  readonly commit: string;
   readonly status: 'unfinished' | 'passed' | 'failed';
   /** The key figures, or the reason for the failure. */
   readonly detail: string;
@@ -22,8 +20,6 @@ export interface Result {
 interface Part {
   readonly value: unknown;
   readonly durationMs: number;
-  /** The commit on which the part ran, if it was carried over. */
-  readonly commit?: string;
 }
 
 export class Results {
@@ -44,34 +40,10 @@ export class Results {
     writeAtomically(this.#fileOf(check), JSON.stringify({ ...this.get(check), ...changes }, undefined, 1));
   }
 
-  /** Records that the check has to pass on this commit, and discards a result that was carried over. */
+  /** Records that the check has to pass on this commit. */
   require(check: string): void {
-    const { commit } = this;
-    if (this.get(check)?.commit === commit) return;
-    this.update(check, {
-      commit,
-      status: 'unfinished',
-      detail: '',
-      durationMs: 0,
-      runs: 0,
-      failures: 0,
-      parts: {},
-    });
-  }
-
-  /** Adds the completed parts of an earlier commit to those of a check that is required on this commit. */
-  carryOverParts(check: string, earlier: Results): void {
-    const result = earlier.get(check);
-    if (result === undefined) return;
-    const { commit } = result;
-    const carried = Object.entries(result.parts).map(([name, part]) => [name, { commit, ...part }] as const);
-    this.update(check, { parts: { ...Object.fromEntries(carried), ...this.get(check)!.parts } });
-  }
-
-  /** Copies the result of an earlier commit, unless the check is required on this commit. */
-  carryOver(check: string, earlier: Results): void {
-    const result = earlier.get(check);
-    if (result !== undefined && this.get(check)?.commit !== this.commit) this.update(check, result);
+    if (this.get(check) !== undefined) return;
+    this.update(check, { status: 'unfinished', detail: '', durationMs: 0, runs: 0, failures: 0, parts: {} });
   }
 
   #fileOf(check: string): string {

@@ -1,6 +1,6 @@
 // Runs the release checks that have not passed on a commit yet, one at a time and each in a new clone.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf, UsageError, type Verdict } from '@tidemark/harness';
 import type { Check, CheckContext } from './check.ts';
@@ -16,8 +16,6 @@ export interface Invocation {
   readonly commit: string;
   /** The names of the checks that have to pass on this commit. By default, all checks are selected. */
   readonly only?: readonly string[] | undefined;
-  /** An earlier revision whose results count for the checks that are not in `only`. */
-  readonly carryOver?: string | undefined;
   /** Checks the prerequisites and writes the table without running a check. */
   readonly status?: boolean;
   readonly environment: NodeJS.ProcessEnv;
@@ -53,7 +51,7 @@ export async function runChecks(invocation: Invocation): Promise<Verdict> {
   return { passed: open.length === 0, detail: names.join(', ') };
 }
 
-/** Takes the results from the table that this machine does not have. */
+/** Takes the results that this machine does not have from the table. They count only for its commit. */
 function adoptTable({ repository, checks }: Invocation): void {
   const table = readTable(join(repository, PAGE), checks);
   if (table === undefined) return;
@@ -66,20 +64,11 @@ function resultsOf(repository: string, revision: string): Results {
   return new Results(repository, hash.toString().slice(0, 8));
 }
 
-function select({ repository, checks, only, carryOver, status }: Invocation, results: Results): Check[] {
+function select({ checks, only, status }: Invocation, results: Results): Check[] {
   const names = checks.map(({ name }) => name);
   const unknown = only?.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new UsageError(`"${unknown}" is not one of ${names.join(', ')}`);
-  const earlier = carryOver === undefined ? undefined : resultsOf(repository, carryOver);
-  if (earlier !== undefined) {
-    if (only === undefined) throw new UsageError('--carry-over needs --only with the checks to repeat');
-    if (!existsSync(earlier.folder)) throw new UsageError(`no check has run on commit ${earlier.commit}`);
-    for (const name of names) if (!only.includes(name)) results.carryOver(name, earlier);
-  }
-  for (const name of status === true ? [] : (only ?? [])) {
-    results.require(name);
-    if (earlier !== undefined) results.carryOverParts(name, earlier);
-  }
+  for (const name of status === true ? [] : (only ?? [])) results.require(name);
   return checks.filter(
     ({ name, isOptional }) =>
       only?.includes(name) ?? (isOptional !== true || results.get(name) !== undefined),
@@ -105,7 +94,8 @@ async function runCheck(check: Check, results: Results, invocation: Invocation):
   const { repository, scratch, signal, say } = invocation;
   const { name } = check;
   results.require(name);
-  const { commit, runs, failures, parts } = results.get(name)!;
+  const { commit } = results;
+  const { runs, failures, parts } = results.get(name)!;
   results.update(name, { status: 'unfinished', detail: '', runs: runs + 1 });
   const folder = join(results.folder, name, `run-${runs + 1}`);
   mkdirSync(folder, { recursive: true });
@@ -115,12 +105,10 @@ async function runCheck(check: Check, results: Results, invocation: Invocation):
   const run: CheckContext['run'] = (...command) =>
     runCommand(command, { cwd: clone, env: environment, log, signal });
   let beganMs = performance.now();
-  const carriedFrom: string[] = [];
   const part = async <T>(key: string, work: () => Promise<T>): Promise<T> => {
     if (Object.hasOwn(parts, key)) {
       const earlier = parts[key]!;
       beganMs -= earlier.durationMs;
-      if (earlier.commit !== undefined) carriedFrom.push(earlier.commit);
       return earlier.value as T;
     }
     const sinceMs = performance.now();
@@ -133,9 +121,7 @@ async function runCheck(check: Check, results: Results, invocation: Invocation):
   try {
     await run('git', 'clone', '--quiet', '--no-checkout', repository, '.');
     await run('git', 'checkout', '--quiet', '--detach', commit);
-    let detail = await check.run({ commit, folder, environment, run, part });
-    if (carriedFrom.length > 0)
-      detail += `; ${carriedFrom.length} of its parts ran on ${[...new Set(carriedFrom)].join(' or ')}`;
+    const detail = await check.run({ commit, folder, environment, run, part });
     results.update(name, { status: 'passed', detail, durationMs: performance.now() - beganMs });
     say(`${name}: passed: ${detail}`);
   } catch (error) {

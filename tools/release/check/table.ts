@@ -42,41 +42,37 @@ function formatTable(checks: readonly Check[], results: Results): string {
     .map((check) => ({ check, result: results.get(check.name) }))
     .filter(({ check, result }) => check.isOptional !== true || result !== undefined);
   const passed = rows.filter(({ result }) => result?.status === 'passed');
-  const earlier = passed.filter(({ result }) => result?.commit !== results.commit).length;
-  const carried = earlier > 0 ? ` Another ${earlier} passed on an earlier commit and did not run again.` : '';
   return [
-    `${passed.length - earlier} of ${rows.length} checks passed on commit ${results.commit}.${carried}`,
+    `${passed.length} of ${rows.length} checks passed on commit ${results.commit}.`,
     '',
     ...align(
-      ['Check', 'Commit', 'Result', 'Duration'],
-      rows.map(({ check, result }) => [check.title, ...cellsOf(result, results.commit)]),
+      ['Check', 'Result', 'Duration'],
+      rows.map(({ check, result }) => [check.title, ...cellsOf(result)]),
     ),
   ].join('\n');
 }
 
-function cellsOf(result: Result | undefined, candidate: string): string[] {
-  if (result === undefined || result.runs === 0) return ['', '**not run**', ''];
-  const { commit, status, detail, durationMs, failures } = result;
+function cellsOf(result: Result | undefined): string[] {
+  if (result === undefined || result.runs === 0) return ['**not run**', ''];
+  const { status, detail, durationMs, failures } = result;
   const verdict = status === 'passed' ? status : `**${status}**`;
   const failedBefore = failures - Number(status === 'failed');
   const history = failedBefore > 0 ? ` (failed runs before: ${failedBefore})` : '';
   const figures = detail === '' ? '' : `: ${detail.replace(/\s+/g, ' ').replace(/[|*`<]/g, '\\$&')}`;
   return [
-    commit === candidate ? commit : `${commit} (earlier)`,
     verdict + history + figures,
     status === 'unfinished' ? '' : `${(durationMs / 60_000).toFixed(1)} min`,
   ];
 }
 
 /** The inverse of `cellsOf`. */
-function resultOf([commit = '', outcome = '', duration = '']: readonly string[]): Result | undefined {
+function resultOf([outcome = '', duration = '']: readonly string[]): Result | undefined {
   const match = /^\**(passed|failed|unfinished)\**(?: \(failed runs before: (\d+)\))?(?:: (.*))?$/.exec(
     outcome,
   );
   if (match === null) return undefined;
   const [, status, failedBefore = 0, detail = ''] = match;
   return {
-    commit: commit.split(' ')[0]!,
     status: status as Result['status'],
     detail: detail.replace(/\\([|*`<])/g, '$1'),
     durationMs: (Number.parseFloat(duration) || 0) * 60_000,

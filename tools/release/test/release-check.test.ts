@@ -8,10 +8,11 @@ import { messageOf } from '@tidemark/harness';
 import { expect } from 'chai';
 import { eventually } from '../../../test/eventually.ts';
 import { needs } from '../../../test/requirements.ts';
-import type { Check } from '../check/check.ts';
+import type { Check, CheckContext } from '../check/check.ts';
 import { releaseChecks } from '../check/checks.ts';
 import { catchingSeed, scenarioFigures, testFigures } from '../check/outputs.ts';
 import { runChecks, type Invocation } from '../check/run-checks.ts';
+import { seeds } from '../check/simulation-checks.ts';
 import { BEGIN, END, PAGE } from '../check/table.ts';
 
 describe('the release checks', () => {
@@ -25,9 +26,9 @@ describe('the release checks', () => {
   });
 
   it('do not count skipped or missing tests as passed', () => {
-    expect(testFigures('5 passed, 0 failed\n2 passed, 0 failed\n')).to.equal('7 tests, none skipped');
-    expect(() => testFigures('5 passed, 0 failed\n2 passed, 0 failed, 1 skipped\n')).to.throw('1 skipped');
-    expect(() => testFigures('5 passed, 0 failed\n')).to.throw('2 tiers');
+    expect(testFigures('5 passed, 0 failed\n2 passed, 0 failed\n', 2)).to.equal('7 tests, none skipped');
+    expect(() => testFigures('2 passed, 0 failed, 1 skipped\n', 1)).to.throw('1 skipped');
+    expect(() => testFigures('5 passed, 0 failed\n', 2)).to.throw('2 runs');
     expect(scenarioFigures('1 sent\n9 sent\nPASSED: 3 faults\n', /\d+ sent/)).to.equal('3 faults; 9 sent');
     expect(() => scenarioFigures('skipped: helm is not installed\n')).to.throw('helm');
     expect(() => scenarioFigures('java: skipped, because\nPASSED\n')).to.throw('java');
@@ -39,6 +40,34 @@ describe('the release checks', () => {
     expect(catchingSeed(output, 'a bug in Raft')).to.equal(7);
     expect(() => catchingSeed(output, 'a bug')).to.throw('no line');
     expect(() => catchingSeed(output, 'another bug')).to.throw('no line');
+  });
+
+  it('run seeds for 30 minutes, and do not forget a violation when they run again', async () => {
+    const commands: string[] = [];
+    const parts = new Map<string, unknown>();
+    const runSeeds = (simulate: () => Promise<string>): Promise<string> =>
+      seeds.run({
+        commit: '00000000',
+        folder: '',
+        environment: {},
+        run: (...command) => (
+          commands.push(command.join(' ')),
+          command[0] === 'make' ? Promise.resolve('') : simulate()
+        ),
+        part: (async (name, work) => {
+          if (!parts.has(name)) parts.set(name, await work());
+          return parts.get(name);
+        }) as CheckContext['part'],
+      });
+    const pass = () => Promise.resolve('7 seeds, 90 events, 0 violations\n');
+    expect(await runSeeds(pass)).to.equal('28 seeds from 100000000, no violation');
+    const minutes = commands.join().match(/(?<=--minutes=)\d+/g)!;
+    expect(minutes.reduce((sum, each) => sum + Number(each), 0)).to.equal(30);
+
+    parts.clear();
+    const violate = () => Promise.reject(new Error('7 seeds, 90 events, 1 violations'));
+    for (const simulate of [violate, pass])
+      expect(await runSeeds(simulate).catch(messageOf)).to.include('1 violations from seed 100000000');
   });
 });
 
@@ -101,7 +130,8 @@ describe('make release-check @extended', () => {
     writeFileSync(join(repository, 'content'), 'uncommitted');
     const failing = fake('a', ({ run }) => run('sh', '-c', 'echo broken; exit 1'));
     expect(await invoke([failing, fake('b')])).to.deep.equal({ passed: false, detail: 'a' });
-    expect(page()).to.include(`| a | ${hash} | **failed**: broken |`).and.include('| passed: committed |');
+    expect(page()).to.include(`1 of 2 checks passed on commit ${hash}.`);
+    expect(page()).to.include('| a | **failed**: broken |').and.include('| passed: committed |');
     expect(await invoke([fake('a'), fake('b')])).to.include({ passed: true });
     expect(ran).to.deep.equal(['a', 'b', 'a']);
     expect(page())
@@ -109,26 +139,23 @@ describe('make release-check @extended', () => {
       .and.match(/^before\n[^]*\nafter\n$/);
   });
 
-  it('counts the results of another commit only on request, and marks them', async () => {
-    const checks = [fake('a'), fake('b')];
+  it('counts neither the checks nor the parts that have passed on another commit', async () => {
+    const checks = [
+      fake('a'),
+      fake('long', ({ commit, part }) => part('same', () => Promise.resolve(commit))),
+    ];
     const old = commit('old');
     await invoke(checks);
     const fixed = commit('fixed');
-    await invoke(checks, { only: ['a'] });
-    expect(page()).to.include('| b | | **not run** |');
-    await invoke(checks, { only: ['a'], carryOver: old });
-    expect(page()).to.include(`1 of 2 checks passed on commit ${fixed}. Another 1`);
-    expect(page()).to.include(`| b | ${old} (earlier) | passed: old |`);
-    await invoke(checks, { only: ['b'], carryOver: old });
-    expect(page()).to.include('2 of 2 checks').and.not.include(old);
+    await invoke(checks, { only: ['long'] });
+    expect(page()).to.include(`1 of 2 checks passed on commit ${fixed}.`).and.not.include(old);
+    expect(page()).to.include('| a | **not run** |').and.include(`| long | passed: ${fixed} |`);
   });
 
   it('continues from the table alone, as on another machine', async () => {
     const failing = fake('b', ({ run }) => run('false'));
-    const old = commit('a | *b*');
-    await invoke([fake('a'), failing]);
-    commit('fixed');
-    for (let run = 0; run < 2; run++) await invoke([fake('a'), failing], { only: ['b'], carryOver: old });
+    commit('a | *b*');
+    for (let run = 0; run < 2; run++) await invoke([fake('a'), failing]);
     const table = page();
     rmSync(join(repository, '.release-check'), { recursive: true });
     await invoke([fake('a'), failing], { status: true });
@@ -137,21 +164,6 @@ describe('make release-check @extended', () => {
     await invoke([fake('a'), fake('b')]);
     expect(ran).to.deep.equal(['b']);
     expect(page()).to.include('passed (failed runs before: 2)');
-  });
-
-  it('takes the parts with the same name from a commit that is carried over, and from no other', async () => {
-    const check = fake('long', async ({ commit, part }) => {
-      const names = ['same', `only in ${commit}`];
-      return (await Promise.all(names.map((name) => part(name, () => Promise.resolve(commit))))).join();
-    });
-    const old = commit('old');
-    await invoke([check]);
-    const fixed = commit('fixed');
-    await invoke([check], { only: ['long'], carryOver: old });
-    expect(page()).to.include(`| passed: ${old},${fixed}; 1 of its parts ran on ${old} |`);
-    const last = commit('last');
-    await invoke([check]);
-    expect(page()).to.include(`| passed: ${last},${last} |`);
   });
 
   it('names missing prerequisites before it runs anything', async () => {
