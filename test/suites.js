@@ -8,6 +8,7 @@ await runProgram({
   scenarios: {
     clients: () => import('./clients/scenario.ts'),
     compose: () => import('./deploy/compose/scenario.js'),
+    'compose-upgrade': () => import('./upgrade/compose-scenario.js'),
     differential: () => import('../packages/server/kafka/test/differential/suite.ts'),
     'follower-reads': () => import('./follower-reads/scenario.ts'),
     fuzz: () => import('./fuzz.ts'),

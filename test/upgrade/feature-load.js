@@ -2,6 +2,7 @@
 // client library: transactions that commit and abort, a consumer group, a share group, scheduled records, and
 // tombstones in a compacted topic.
 import { pause, until } from '../deploy/compose/steps.js';
+import { Loops } from './loops.js';
 
 const PAUSE_MS = 50;
 const KEYS = 20;
@@ -13,11 +14,10 @@ const QUICK_CLEANING = {
 };
 
 export class FeatureLoad {
-  errors = [];
+  #loops = new Loops();
+  errors = this.#loops.errors;
   #library;
   #brokers;
-  #isStopped = false;
-  #writers = [];
   #readers = [];
   #clients = [];
   /** Values by topic. */
@@ -51,21 +51,18 @@ export class FeatureLoad {
     const transactional = new Producer({ brokers, config: { 'transactional.id': 'payments' } });
     this.#clients = [group, queue, producer, transactional];
     this.#readers = [
-      this.#watch(this.#read(group)),
-      this.#watch(queue.run(({ record }) => void this.#received.jobs.add(record.value))),
+      this.#loops.watch(this.#read(group)),
+      this.#loops.watch(queue.run(({ record }) => void this.#received.jobs.add(record.value))),
     ];
     await this.#awaitAllPartitions(producer);
-    this.#writers = [
-      this.#repeat((count) => this.#pay(transactional, count)),
-      this.#repeat((count) => this.#schedule(producer, count)),
-      this.#repeat((count) => this.#update(producer, count)),
-    ];
+    this.#loops.repeat(PAUSE_MS, (count) => this.#pay(transactional, count));
+    this.#loops.repeat(PAUSE_MS, (count) => this.#schedule(producer, count));
+    this.#loops.repeat(PAUSE_MS, (count) => this.#update(producer, count));
   }
 
   /** Stops writing, and throws unless exactly the acknowledged records arrive. Returns a summary. */
   async finish(signal) {
-    this.#isStopped = true;
-    await Promise.all(this.#writers);
+    await this.#loops.stop();
     for (const [topic, values] of Object.entries(this.#acknowledged)) {
       await until(`all ${values.size} records of ${topic} are received`, signal, () =>
         [...values].every((value) => this.#received[topic].has(value)),
@@ -146,19 +143,5 @@ export class FeatureLoad {
       (key) => read.get(key) !== this.#state.get(key),
     );
     if (wrong !== undefined) throw new Error(`${wrong} is ${read.get(wrong)}, not ${this.#state.get(wrong)}`);
-  }
-
-  #repeat(action) {
-    const loop = async () => {
-      for (let count = 0; !this.#isStopped; count++) {
-        await action(count);
-        await pause(PAUSE_MS);
-      }
-    };
-    return this.#watch(loop());
-  }
-
-  #watch(work) {
-    return work.catch((error) => void this.errors.push(error));
   }
 }

@@ -2,22 +2,19 @@
 // checkout, rolls it back, upgrades it again and raises `metadata.version`. Clients of both versions run
 // throughout. They must get no errors, and every acknowledged record. The journal may exist only at a level
 // that the versions without a journal refuse.
-import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { pathToFileURL } from 'node:url';
 import { Admin } from '@tidemark/client/admin';
 import { formatLevels } from '@tidemark/controller';
 import { METADATA_VERSION_LEVEL } from '@tidemark/core';
-import { defineScenario, option } from '@tidemark/harness';
+import { defineScenario } from '@tidemark/harness';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import { Load, readAll, requireKept } from '../deploy/compose/load.js';
 import { pause, REPOSITORY, run, step, until } from '../deploy/compose/steps.js';
-import { testComposeEnvironment } from './compose-environment.js';
 import { FeatureLoad } from './feature-load.js';
 import { dumpSegments, hasJournal, requireNoJournalFolder, requireReplay } from './journal-checks.js';
-import { previousBuild } from './previous-build.js';
+import { requireNoErrors } from './loops.js';
+import { clientOf, fromOption, levelOf, previousBuild } from './previous-build.js';
 
-const FIRST_RELEASE = '0.1.0';
 const TOPIC = 'orders';
 /** A node uses its journal only while many partitions are written. */
 const PARTITIONS = 30;
@@ -28,16 +25,11 @@ const STEP_MS = 120_000;
 
 export const scenario = defineScenario({
   summary: 'Upgrade a cluster under load, roll it back and upgrade it again',
-  options: {
-    from: option
-      .text('version', 'a release, a commit, or the path of a built checkout')
-      .default(FIRST_RELEASE),
-    compose: option.flag('only go back and forth with the variables of the compose file'),
-  },
+  options: { from: fromOption },
   run: testUpgrade,
 });
 
-async function testUpgrade({ from, compose }, context) {
+async function testUpgrade({ from }, context) {
   const check = (name, body, limitMs = STEP_MS) => step(name, limitMs, context.signal, body);
 
   const settings = {
@@ -51,10 +43,7 @@ async function testUpgrade({ from, compose }, context) {
   const previous = { name: 'the previous version', checkout: '' };
   let admin;
 
-  async function level() {
-    const { features } = await admin.cluster.describe();
-    return features.find(({ name }) => name === 'metadata.version').level;
-  }
+  const level = () => levelOf(admin);
 
   async function untilJournalsAreUsed(signal) {
     for (const node of nodes) await until(`node ${node.id} uses its journal`, signal, () => hasJournal(node));
@@ -150,8 +139,6 @@ async function testUpgrade({ from, compose }, context) {
     async (signal) => void (previous.checkout = await previousBuild(from, context.folder, signal)),
     900_000,
   );
-  await testComposeEnvironment(check, previous.checkout, context);
-  if (compose) return { passed: true };
   const mistaken = { id: 4, roles: 'broker', settings: { 'log.retention.ms': '1000' } };
   const local = await LocalCluster.create({
     command: [cliOf(previous.checkout)],
@@ -167,8 +154,7 @@ async function testUpgrade({ from, compose }, context) {
   admin = new Admin({ brokers });
   await admin.topics.createMany([{ name: TOPIC, partitions: PARTITIONS }]);
   const load = new Load(brokers, TOPIC, RATE);
-  const library = await import(pathToFileURL(join(previous.checkout, 'packages/client/dist/index.js')).href);
-  const features = new FeatureLoad(library, brokers);
+  const features = new FeatureLoad(await clientOf(previous.checkout), brokers);
   await check('start the load', async (signal) => {
     await features.start(admin);
     await pause(STAY_MS, signal);
@@ -176,8 +162,7 @@ async function testUpgrade({ from, compose }, context) {
   await upgradeAndRollBack();
   await check('check the records', async (signal) => {
     await load.stop();
-    const errors = [...load.errors, ...features.errors];
-    if (errors.length > 0) throw new Error(`the clients got ${errors.length} errors, first: ${errors[0]}`);
+    requireNoErrors(load, features);
     requireKept(load.acknowledged, await readAll(brokers, TOPIC, PARTITIONS));
     const others = await features.finish(signal);
     return `${load.acknowledged.size} plain records, ${others}; slowest acknowledgement ${Math.round(load.slowestMs)} ms`;

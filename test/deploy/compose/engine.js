@@ -71,6 +71,20 @@ export class Project {
     return run(command, { environment: this.#environment, ...options });
   }
 
+  /** Removes the containers, networks and volumes. */
+  remove() {
+    const down = ['--profile', '*', 'down', '-v', '--remove-orphans', '--timeout', '5'];
+    return this.compose(down, { signal: AbortSignal.timeout(120_000) });
+  }
+
+  /** Prints the containers and the end of their logs. */
+  async printState() {
+    const { stdout } = await this.compose(['ps', '-a'], { codes: [0, 1] });
+    process.stdout.write(stdout);
+    const logs = await this.compose(['logs', '--no-color', '--tail', '25'], { codes: [0, 1] });
+    process.stdout.write(logs.stdout.slice(-16_384));
+  }
+
   /** The variables with which a plain `docker compose` uses this project's name, image and ports. */
   get environment() {
     return { ...this.#environment, COMPOSE_PROJECT_NAME: this.#name };

@@ -313,9 +313,7 @@ async function testCompose(values, { signal: stop, defer }) {
   if (!hasCurl()) throw new Skipped('curl 7.82 or newer is not installed');
 
   defer(() => run(['docker', 'image', 'rm', '-f', image], { codes: [0, 1] }));
-  const down = ['--profile', '*', 'down', '-v', '--remove-orphans', '--timeout', '5'];
-  for (const each of [project, apart])
-    defer(() => each.compose(down, { signal: AbortSignal.timeout(120_000) }));
+  for (const each of [project, apart]) defer(() => each.remove());
   defer(() => say('removing containers, networks, volumes and the image'));
   try {
     if (!values.http) await readme(project, stop);
@@ -327,12 +325,7 @@ async function testCompose(values, { signal: stop, defer }) {
     await project.compose(['down', '-v', '--timeout', '5'], { signal: stop });
     await rolesApart(apart, stop);
   } catch (error) {
-    for (const each of stop.aborted ? [] : [project, apart]) {
-      const { stdout } = await each.compose(['ps', '-a'], { codes: [0, 1] });
-      process.stdout.write(stdout);
-      const logs = await each.compose(['logs', '--no-color', '--tail', '25'], { codes: [0, 1] });
-      process.stdout.write(logs.stdout.slice(-16_384));
-    }
+    for (const each of stop.aborted ? [] : [project, apart]) await each.printState();
     throw error;
   }
   return { passed: true };

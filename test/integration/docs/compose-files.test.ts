@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 const FIRST_EPHEMERAL_PORT = 32_768;
 /**
  * Version 0.1.0 accepts these variables, and refuses to start with an unknown one that has the prefix
- * TIDEMARK_. Give a newer setting the prefix KAFKA_. `make suite NAME=upgrade` starts the real 0.1.0.
+ * TIDEMARK_. Give a newer setting the prefix KAFKA_. `make suite NAME=compose-upgrade` starts the real 0.1.0.
  */
 const KNOWN_TO_FIRST_RELEASE = [
   'ADVERTISED_LISTENERS',
