@@ -19,6 +19,7 @@ export class ApplicationLoad {
   #admin;
   #client;
   #workers = [];
+  #workerErrors = [];
   /** The data of the acknowledged jobs and records, by queue or topic. */
   #acknowledged = { mails: [], reports: [], visits: [] };
   /** The last acknowledged offset of each group without members. */
@@ -35,7 +36,8 @@ export class ApplicationLoad {
       { name: 'visits', partitions: PARTITIONS },
       { name: 'results', partitions: 1 },
     ]);
-    const client = this.#library.connect(this.#brokers, { onError: (error) => this.errors.push(error) });
+    const onError = ({ message }) => this.#workerErrors.push(message);
+    const client = this.#library.connect(this.#brokers, { onError });
     this.#client = client;
     this.#write('mails', (id, count) =>
       client.queue('mails').add(id, count % 2 === 0 ? { id } : { delay: DELAY }),
@@ -45,6 +47,14 @@ export class ApplicationLoad {
     this.#write('visits', (id) => client.topic('visits').send(id, { key: id }));
     this.#loops.repeat(PAUSE_MS, (count) => this.#commit(count));
     await this.replaceWorkers();
+  }
+
+  /**
+   * Returns what the workers have reported since the previous call. They repeat such work, for example a
+   * commit that has timed out, so `finish` decides whether any harm was done.
+   */
+  takeWorkerErrors() {
+    return this.#workerErrors.splice(0);
   }
 
   /** New workers know only what the cluster has stored about the progress of the old ones. */
