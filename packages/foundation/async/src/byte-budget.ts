@@ -12,19 +12,12 @@ export class ByteBudget {
   #usedBytes = 0;
   readonly #waiters: Waiter[] = [];
   readonly #maxWaiters: number;
-  readonly #maxWaitingBytes: number;
-  #waitingBytes = 0;
   #closed = false;
 
-  /**
-   * `maxWaiters` limits how many requests may queue, and `maxWaitingBytes` the sum of their bytes. Requests
-   * beyond that are rejected immediately. Pass Infinity for data that is allocated only after admission, such
-   * as fetch responses.
-   */
-  constructor(limitBytes: number, maxWaiters: number, maxWaitingBytes = Infinity) {
+  /** `maxWaiters` limits how many requests may queue. Requests beyond that are rejected immediately. */
+  constructor(limitBytes: number, maxWaiters: number) {
     this.#limitBytes = limitBytes;
     this.#maxWaiters = maxWaiters;
-    this.#maxWaitingBytes = maxWaitingBytes;
   }
 
   get usedBytes(): number {
@@ -49,9 +42,6 @@ export class ByteBudget {
   acquire(bytes: number): Promise<boolean> {
     if (this.tryAcquire(bytes)) return Promise.resolve(true);
     if (this.#closed || this.#waiters.length >= this.#maxWaiters) return Promise.resolve(false);
-    const waitsAlone = this.#waiters.length === 0;
-    if (!waitsAlone && this.#waitingBytes + bytes > this.#maxWaitingBytes) return Promise.resolve(false);
-    this.#waitingBytes += bytes;
     return new Promise((admit) => this.#waiters.push({ bytes, admit }));
   }
 
@@ -59,7 +49,6 @@ export class ByteBudget {
     this.#usedBytes -= bytes;
     for (let next = this.#waiters[0]; next !== undefined && this.#fits(next.bytes); next = this.#waiters[0]) {
       this.#waiters.shift();
-      this.#waitingBytes -= next.bytes;
       this.#usedBytes += next.bytes;
       next.admit(true);
     }
@@ -68,7 +57,6 @@ export class ByteBudget {
   /** Rejects all queued requests, and later ones that would have to wait. */
   close(): void {
     this.#closed = true;
-    this.#waitingBytes = 0;
     for (const waiter of this.#waiters.splice(0)) waiter.admit(false);
   }
 

@@ -39,21 +39,6 @@ describe('a byte budget', () => {
     expect(await waiting).to.equal(false);
   });
 
-  it('rejects requests if too many bytes wait, except for a single large one', async () => {
-    const budget = new ByteBudget(100, 10, 100);
-    expect(await budget.acquire(100)).to.equal(true);
-    const admitted: string[] = [];
-    void budget.acquire(90).then((ok) => admitted.push(`first:${ok}`));
-    expect(await budget.acquire(20), 'waiting requests also use memory').to.equal(false);
-    budget.release(100);
-    await settled();
-    expect(admitted).to.deep.equal(['first:true']);
-    void budget.acquire(500).then((ok) => admitted.push(`large:${ok}`));
-    budget.release(90);
-    await settled();
-    expect(admitted).to.deep.equal(['first:true', 'large:true']);
-  });
-
   it('never exceeds its limit, except for a single large request', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 150 }), { maxLength: 30 }), async (sizes) => {
