@@ -8,7 +8,7 @@ import { METADATA_LOG_NAME } from '@tidemark/quorum';
 import { BatchBuilder, readBatchHeader } from '@tidemark/record';
 import { SimKeyValueStore } from '@tidemark/simulation';
 import { defaultPeerRequestLimits } from '../src/peer/peer-requests.ts';
-import { METADATA_RECORDS_PER_TURN } from '../src/raft/commit-pacer.ts';
+import { METADATA_RECORDS_PER_TURN } from '../src/raft/apply-pacer.ts';
 import { QuorumGroup, TIMEOUT_MS } from './quorum-group.ts';
 
 const errorOf = (response: object): string | undefined => (response as Partial<Failure>).error;

@@ -24,7 +24,7 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { InstallSnapshot, LogPosition, VoterSet } from '@tidemark/raft';
-import { afterSockets, METADATA_RECORDS_PER_TURN } from './commit-pacer.ts';
+import { afterSockets, METADATA_RECORDS_PER_TURN } from './apply-pacer.ts';
 import { decodeSnapshotChunk, type StoredImageInfo, type MetadataStore } from './metadata-store.ts';
 
 export type ImageListener = (image: MetadataImage, previous: MetadataImage) => void;

@@ -38,7 +38,7 @@ import {
   type VoterSet,
   type VoterUpdate,
 } from '@tidemark/raft';
-import { CommitPacer } from './commit-pacer.ts';
+import { ApplyPacer } from './apply-pacer.ts';
 import { decodeEntries, entryBatch, validateEntry } from './entry-batches.ts';
 import type { MetadataLog, RaftQuorumOptions } from './raft-quorum-options.ts';
 
@@ -67,7 +67,7 @@ export class RaftQuorum {
   #waitingWrites = 0;
   /** Number of queued `Ready`s whose committed entries are applied from the queue. */
   #unapplied = 0;
-  readonly #pacer = new CommitPacer();
+  readonly #pacer = new ApplyPacer();
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined;
   /** Reads in progress for other replicas. */
   readonly #backgroundTasks = new Set<Promise<void>>();

@@ -18,7 +18,7 @@ export async function afterSockets(clock: Clock): Promise<void> {
   await sleep(clock, 0);
 }
 
-export class CommitPacer {
+export class ApplyPacer {
   /**
    * The records since the last wait. Turns that have ended by themselves are not noticed, which needs no
    * timer.
