@@ -109,17 +109,33 @@ function importRule(name) {
   return patterns;
 }
 
-/** Keeps a folder of the client from importing the modules that build on it. */
-function clientFolderRule(folder, above) {
+/** Keeps a folder of a package from importing the modules that build on it. */
+function folderRule(name, folder, above) {
   const upward = {
     regex: `^\\.\\./(${above.join('|')})[/.]`,
-    message: `${folder}/ may not import what builds on it (packages/client/README.md).`,
+    message: `${folder}/ may not import what builds on it (${folderOf(name)}/README.md).`,
   };
   return {
-    files: [`**/${folderOf('client')}/src/${folder}/*.ts`],
-    rules: { 'tidemark/no-restricted-imports': ['error', ...importRule('client'), upward] },
+    files: [`**/${folderOf(name)}/src/${folder}/*.ts`],
+    rules: { 'tidemark/no-restricted-imports': ['error', ...importRule(name), upward] },
   };
 }
+
+/** The folders of the package `log`, from the top down. */
+const LOG_FOLDERS = [
+  'recovery',
+  'retention',
+  'compaction',
+  'append',
+  'read',
+  'search',
+  'journal',
+  'producer',
+  'segment',
+  'indexes',
+  'offload',
+  'disk',
+];
 
 const noWorld = [
   { object: 'Date', property: 'now', message: 'Time arrives as an argument or through the Clock port.' },
@@ -214,8 +230,9 @@ export default {
       }
       return { files: [`**/${folderOf(name)}/src/**/*.{ts,tsx}`], rules };
     }),
-    clientFolderRule('admin', ['jobs', 'admin-client', 'connect']),
-    clientFolderRule('jobs', ['admin-client', 'connect']),
+    folderRule('client', 'admin', ['jobs', 'admin-client', 'connect']),
+    folderRule('client', 'jobs', ['admin-client', 'connect']),
+    ...LOG_FOLDERS.slice(1).map((folder, at) => folderRule('log', folder, LOG_FOLDERS.slice(0, at + 1))),
     {
       files: ['**/test/**/*.ts', '**/tools/{build,chaos,release}/**/*.ts'],
       rules: {

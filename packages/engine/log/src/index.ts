@@ -24,7 +24,7 @@ export { WRITE_BUFFER_BYTES } from './disk/write-buffers.ts';
 export { JOURNAL_BUFFER_BYTES } from './journal/journal-ring.ts';
 export { LogManager, type LogManagerOptions } from './log-manager.ts';
 export type { HostedPartition } from './partition-directories.ts';
-export { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
+export { ACCEPT_LOSS_FILE } from './disk/segment-files.ts';
 export type { CommittedBatches, CommittedResult } from './read/committed-reader.ts';
 export type { ReadBatches, ReadOptions, ReadResult } from './read/log-reader.ts';
 export { PartitionLog } from './partition-log.ts';
@@ -40,6 +40,6 @@ export {
   ABORTED_TRANSACTION_BYTES,
   readAbortedTransaction,
   type AbortedTransaction,
-} from './transaction/aborted-transaction.ts';
+} from './indexes/aborted-transaction.ts';
 export { DEFAULT_INLINE_BYTES, type BatchWorker, type FinishedTask } from './offload/batch-worker.ts';
 export { EventLoopBudget } from './offload/event-loop-budget.ts';

@@ -5,7 +5,7 @@ import type { Codecs } from '@tidemark/record';
 import type { CleanerSettings } from './compaction/cleaner-settings.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import type { OpenFiles } from './disk/open-files.ts';
-import type { SegmentIndexes } from './index/segment-indexes.ts';
+import type { SegmentIndexes } from './indexes/segment-indexes.ts';
 import type { Journal } from './journal/journal.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
 import type { EventLoopBudget } from './offload/event-loop-budget.ts';

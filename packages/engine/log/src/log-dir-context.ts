@@ -19,7 +19,7 @@ import { DiskSpace, NoSpareSpace } from './disk/disk-space.ts';
 import type { LogDirCheckpoints, OffsetCheckpoint } from './disk/log-dir-checkpoints.ts';
 import { OpenFiles } from './disk/open-files.ts';
 import { WriteBuffers } from './disk/write-buffers.ts';
-import { SegmentIndexCache } from './index/segment-index-cache.ts';
+import { SegmentIndexCache } from './segment/segment-index-cache.ts';
 import { defaultJournalLimits, type JournalLimits } from './journal/journal-context.ts';
 import { journalPaths } from './journal/journal-file.ts';
 import { Journal } from './journal/journal.ts';

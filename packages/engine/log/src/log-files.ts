@@ -12,7 +12,7 @@ import { rebuildProducers } from './producer/producer-rebuild.ts';
 import { encodeProducerSnapshot } from './producer/producer-snapshot.ts';
 import { ProducerState } from './producer/producer-state.ts';
 import { listSnapshots, removeStraySnapshots, writeSnapshot } from './producer/snapshot-files.ts';
-import { LEADER_EPOCH_FILE } from './segment/segment-files.ts';
+import { LEADER_EPOCH_FILE } from './disk/segment-files.ts';
 import { openForWriting } from './segment/segment-opening.ts';
 import type { Segment } from './segment/segment.ts';
 

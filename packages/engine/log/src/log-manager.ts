@@ -36,7 +36,7 @@ import { parsePartitionName } from './partition-name.ts';
 import { takeCleanShutdown, writeCleanShutdown, type CleanShutdown } from './recovery/clean-shutdown.ts';
 import { dataLossError } from './recovery/data-loss-checks.ts';
 import { recoverLog } from './recovery/recovery.ts';
-import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
+import { ACCEPT_LOSS_FILE } from './disk/segment-files.ts';
 
 /**
  * Number of logs that are replayed, opened or closed concurrently. Each has a few open files and a buffer of

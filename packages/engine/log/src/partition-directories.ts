@@ -32,7 +32,7 @@ import {
   isFileOfLog,
   parseSegmentFile,
   PARTITION_METADATA_FILE,
-} from './segment/segment-files.ts';
+} from './disk/segment-files.ts';
 
 /** A partition that has a directory in this folder, or has lost it. It need not be open. */
 export interface HostedPartition extends PartitionName {

@@ -24,7 +24,7 @@ import { logClosedFailure, type LogContext } from './log-context.ts';
 import { LogFiles } from './log-files.ts';
 import { LogMaintenance, type LogStart } from './log-maintenance.ts';
 import { lastStableOffset, type LogDamage, type LogState } from './log-state.ts';
-import { LogProducers } from './producer/log-producers.ts';
+import { LogProducers } from './log-producers.ts';
 import type { ProducerEntry } from './producer/producer-sequences.ts';
 import { CommittedReader, type CommittedResult } from './read/committed-reader.ts';
 import { LogReader, type ReadOptions, type ReadResult } from './read/log-reader.ts';
@@ -37,8 +37,8 @@ import type { LogThinning } from './retention/log-thinning.ts';
 import type { RetentionLimits } from './retention/retention.ts';
 import { LogSearch } from './search/log-search.ts';
 import { type SizeFrom, sizeFrom } from './segment/size-from.ts';
-import { findAbortedTransactions } from './transaction/aborted-transaction-search.ts';
-import type { AbortedTransaction } from './transaction/aborted-transaction.ts';
+import { findAbortedTransactions } from './producer/aborted-transaction-search.ts';
+import type { AbortedTransaction } from './indexes/aborted-transaction.ts';
 
 export interface PartitionLogOptions {
   readonly name: string;

@@ -6,7 +6,7 @@ import type { Mutant } from './mutant.ts';
 export const fileMutants: readonly Mutant[] = [
   {
     name: 'a lost index of aborted transactions counts as empty',
-    file: 'log/dist/transaction/aborted-transaction-search.js',
+    file: 'log/dist/producer/aborted-transaction-search.js',
     find: 'aborted.reset(found);',
     replace: 'aborted.reset([]);',
     expected: ['aborted-record-visible'],

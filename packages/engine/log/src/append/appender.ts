@@ -19,7 +19,7 @@ import type { LogState } from '../log-state.ts';
 import { SEQUENCE_ACCEPTED, type ProducerBatch } from '../producer/producer-sequences.ts';
 import { encodeProducerSnapshot } from '../producer/producer-snapshot.ts';
 import { MAX_RELATIVE_OFFSET, newSegment, type Segment } from '../segment/segment.ts';
-import { endTransaction } from '../transaction/transaction-end.ts';
+import { endTransaction } from '../producer/transaction-end.ts';
 import type { AppendAdmission } from './admission.ts';
 import { addToWriteGroup, type CommitQueue, type WriteGroup } from './commit-queue.ts';
 

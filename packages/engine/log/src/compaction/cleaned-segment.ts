@@ -8,7 +8,7 @@ import { removeIfExists } from '../disk/atomic-file.ts';
 import { writeFully } from '../disk/write-fully.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { CLEANED_SUFFIX } from '../segment/segment-files.ts';
+import { CLEANED_SUFFIX } from '../disk/segment-files.ts';
 import { MAX_SEGMENT_BYTES, newSegment, type Segment } from '../segment/segment.ts';
 
 const WRITE_BYTES = 1024 * 1024;

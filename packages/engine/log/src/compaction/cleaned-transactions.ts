@@ -4,7 +4,7 @@
 // outcome of every transaction is known.
 
 import type { BatchHeader, ControlRecordType } from '@tidemark/record';
-import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
+import type { AbortedTransaction } from '../indexes/aborted-transaction.ts';
 
 export class CleanedTransactions {
   /** Aborted transactions whose first record is not read yet, in the order of their first offsets. */

@@ -12,7 +12,7 @@ import { isDiskFull } from '../disk/disk-failure.ts';
 import { readFully, writeFully } from '../disk/write-fully.ts';
 import type { LogContext } from '../log-context.ts';
 import { EventLoopBudget } from '../offload/event-loop-budget.ts';
-import { KEY_HASHES_FILE, TEMPORARY_SUFFIX } from '../segment/segment-files.ts';
+import { KEY_HASHES_FILE, TEMPORARY_SUFFIX } from '../disk/segment-files.ts';
 import type { KeyHash } from './key-hasher.ts';
 import type { CleaningHost, SegmentRewriter } from './segment-rewriter.ts';
 

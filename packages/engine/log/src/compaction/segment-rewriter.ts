@@ -9,7 +9,7 @@ import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
-import { findAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
+import { findAbortedTransactions } from '../producer/aborted-transaction-search.ts';
 import { BatchCleaner, type CleanedBatch } from './batch-cleaner.ts';
 import { CleanedSegment, replacementFor } from './cleaned-segment.ts';
 import type { CleanedTransactions } from './cleaned-transactions.ts';

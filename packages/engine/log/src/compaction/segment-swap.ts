@@ -16,7 +16,7 @@ import {
   parseSegmentFile,
   segmentFileName,
   SWAP_SUFFIX,
-} from '../segment/segment-files.ts';
+} from '../disk/segment-files.ts';
 import { renameTransactionIndexes, renameFile, renameSearchIndex } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
 

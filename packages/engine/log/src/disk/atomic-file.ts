@@ -3,7 +3,7 @@
 // remains.
 
 import { DiskError, type Disk } from '@tidemark/core';
-import { TEMPORARY_SUFFIX } from '../segment/segment-files.ts';
+import { TEMPORARY_SUFFIX } from './segment-files.ts';
 import { readFully, writeFully } from './write-fully.ts';
 
 export async function replaceFile(

@@ -8,7 +8,7 @@ import { removeIfExists } from '../disk/atomic-file.ts';
 import { classifyDiskError } from '../disk/disk-failure.ts';
 import { writeFully } from '../disk/write-fully.ts';
 import type { PartitionDirectories } from '../partition-directories.ts';
-import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
+import { parseSegmentFile, segmentFileName } from '../disk/segment-files.ts';
 import type { JournalContext } from './journal-context.ts';
 import { type JournalPaths, removeJournal } from './journal-file.ts';
 import { decodeKey, entriesOf, type JournaledLog, type JournalEntry, paddedBytes } from './journal-format.ts';

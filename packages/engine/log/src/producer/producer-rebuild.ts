@@ -17,8 +17,8 @@ import type { LogContext } from '../log-context.ts';
 import type { ProducerState } from './producer-state.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import { newestSnapshot } from './snapshot-files.ts';
-import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
-import { endTransaction } from '../transaction/transaction-end.ts';
+import type { AbortedTransaction } from '../indexes/aborted-transaction.ts';
+import { endTransaction } from './transaction-end.ts';
 
 /** Adds the batch at `at`. Returns the transaction that it aborts, if any. */
 export function replayProducer(

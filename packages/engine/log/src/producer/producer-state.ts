@@ -6,11 +6,7 @@
 // are rejected.
 
 import { failure, type Failure } from '@tidemark/core';
-import {
-  PendingTransactions,
-  type EndedTransaction,
-  type TransactionStart,
-} from '../transaction/pending-transactions.ts';
+import { PendingTransactions, type EndedTransaction, type TransactionStart } from './pending-transactions.ts';
 import { ForgottenProducers } from './forgotten-producers.ts';
 import {
   SEQUENCE_ACCEPTED,

@@ -4,7 +4,7 @@
 import type { Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';
 import { readProducerSnapshot, type ProducerSnapshot } from './producer-snapshot.ts';
-import { fileNames, parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
+import { fileNames, parseSegmentFile, segmentFileName } from '../disk/segment-files.ts';
 
 export const MAX_SNAPSHOT_BYTES = 256 * 1024 * 1024;
 /** Number of latest snapshots to keep, besides those at segment base offsets. */

@@ -10,7 +10,7 @@
 
 import type { Disk } from '@tidemark/core';
 import { readWholeFile, removeIfExists, replaceFile } from '../disk/atomic-file.ts';
-import { START_PRODUCERS_FILE, TEMPORARY_SUFFIX } from '../segment/segment-files.ts';
+import { START_PRODUCERS_FILE, TEMPORARY_SUFFIX } from '../disk/segment-files.ts';
 import { readProducerSnapshot, type ProducerSnapshot } from './producer-snapshot.ts';
 import { MAX_SNAPSHOT_BYTES } from './snapshot-files.ts';
 

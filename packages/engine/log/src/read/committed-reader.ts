@@ -7,8 +7,8 @@ import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core'
 import { isDataLossError } from '../disk/disk-failure.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { findAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
-import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
+import { findAbortedTransactions } from '../producer/aborted-transaction-search.ts';
+import type { AbortedTransaction } from '../indexes/aborted-transaction.ts';
 import type { LogReader, ReadBatches, ReadOptions, ReadResult } from './log-reader.ts';
 
 export interface CommittedBatches extends ReadBatches {

@@ -24,7 +24,7 @@ import {
   batchSizeBytes,
 } from '@tidemark/record';
 import { readFully } from '../disk/write-fully.ts';
-import type { OffsetIndex } from '../index/offset-index.ts';
+import type { OffsetIndex } from '../indexes/offset-index.ts';
 import { MAX_BATCH_BYTES } from '../log-config.ts';
 import { logClosedFailure, type LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';

@@ -5,10 +5,10 @@
 import { DiskError, TidemarkError } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
 import { storageError } from '../disk/disk-failure.ts';
-import type { TimeIndex } from '../index/time-index.ts';
+import type { TimeIndex } from '../indexes/time-index.ts';
 import { logClosedFailure, type LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { readFirstTimestamp } from '../recovery/segment-recovery.ts';
+import { readFirstTimestamp } from '../segment/first-timestamp.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
 import { findRecordByTime, largestRecordTime, type TimestampedOffset } from './record-time.ts';

@@ -7,7 +7,7 @@ import { BATCH_HEADER_BYTES, batchMagic } from '@tidemark/record';
 import { readFully } from '../disk/write-fully.ts';
 import type { LogContext } from '../log-context.ts';
 import { endOfSegment } from '../segment/segment-end.ts';
-import { segmentFileName } from '../segment/segment-files.ts';
+import { segmentFileName } from '../disk/segment-files.ts';
 import { MAX_RELATIVE_OFFSET, type Segment, type StoredSegment } from '../segment/segment.ts';
 
 /**

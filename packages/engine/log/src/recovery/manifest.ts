@@ -7,7 +7,7 @@ import { decodeUtf8, DiskError, encodeUtf8 } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import { readWholeFile, replaceFile, removeIfExists } from '../disk/atomic-file.ts';
 import type { LogContext } from '../log-context.ts';
-import { MANIFEST_FILE } from '../segment/segment-files.ts';
+import { MANIFEST_FILE } from '../disk/segment-files.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import type { StoredSegment } from '../segment/segment.ts';
 

@@ -21,7 +21,7 @@ import {
   MANIFEST_FILE,
   parseSegmentFile,
   segmentFileName,
-} from '../segment/segment-files.ts';
+} from '../disk/segment-files.ts';
 import { SegmentList } from '../segment/segment-list.ts';
 import { removeLogAndIndexFiles, removeSearchIndex } from '../segment/segment-removal.ts';
 import {
@@ -31,8 +31,8 @@ import {
   newSegment,
   Segment,
 } from '../segment/segment.ts';
-import { loadAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
-import { TransactionIndex } from '../transaction/transaction-index.ts';
+import { loadAbortedTransactions } from '../producer/aborted-transaction-search.ts';
+import { TransactionIndex } from '../indexes/transaction-index.ts';
 import {
   checkSegmentStart,
   checkSegmentEnd,
@@ -42,7 +42,8 @@ import {
 } from './data-loss-checks.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import { ManifestFile, type LogRecoveryManifest } from './manifest.ts';
-import { loadTrustedIndexes, readFirstTimestamp, scanSegment } from './segment-recovery.ts';
+import { readFirstTimestamp } from '../segment/first-timestamp.ts';
+import { loadTrustedIndexes, scanSegment } from './segment-recovery.ts';
 
 const MAX_EPOCH_FILE_BYTES = 64 * 1024 * 1024;
 

@@ -5,7 +5,6 @@
 
 import { TidemarkError } from '@tidemark/core';
 import {
-  BATCH_HEADER_BYTES,
   batchBaseOffset,
   batchLastOffset,
   batchLeaderEpoch,
@@ -17,10 +16,9 @@ import type { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogContext } from '../log-context.ts';
 import { replayProducer } from '../producer/producer-rebuild.ts';
 import type { ProducerState } from '../producer/producer-state.ts';
-import { resumeFromLastIndexEntry } from '../index/index-builder.ts';
-import { loadIndexes, SegmentIndexes } from '../index/segment-indexes.ts';
+import { resumeFromLastIndexEntry } from '../segment/index-builder.ts';
+import { loadIndexes, SegmentIndexes } from '../indexes/segment-indexes.ts';
 import type { Segment } from '../segment/segment.ts';
-import { readFully } from '../disk/write-fully.ts';
 
 export interface SegmentScan {
   /** The offset after the last valid batch. */
@@ -146,18 +144,5 @@ async function scanBatches(
     scan.lastGapOffset = baseOffset > scan.endOffset && !isIndexed ? scan.endOffset : Infinity;
     scan.endOffset = lastOffset + 1;
     scan.scannedBytes += scanner.sizeBytes;
-  }
-}
-
-/** The largest timestamp of the segment's first batch, for time-based rolls; -1 if there is none. */
-export async function readFirstTimestamp(context: LogContext, segment: Segment): Promise<number> {
-  if (segment.sizeBytes < BATCH_HEADER_BYTES) return -1;
-  const held = await context.files.hold(segment.path);
-  try {
-    const header = new Uint8Array(BATCH_HEADER_BYTES);
-    const read = await readFully(held.file, header, 0);
-    return read < header.length || batchRecordCount(header, 0) === 0 ? -1 : batchMaxTimestamp(header, 0);
-  } finally {
-    await held.release();
   }
 }

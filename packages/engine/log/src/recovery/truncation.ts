@@ -14,9 +14,10 @@ import { removeSnapshots } from '../producer/snapshot-files.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import { removeSearchIndex, removeSegmentFiles } from '../segment/segment-removal.ts';
 import { newSegment, type Segment } from '../segment/segment.ts';
-import { loadAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
+import { loadAbortedTransactions } from '../producer/aborted-transaction-search.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
-import { readFirstTimestamp, scanSegment } from './segment-recovery.ts';
+import { readFirstTimestamp } from '../segment/first-timestamp.ts';
+import { scanSegment } from './segment-recovery.ts';
 
 /**
  * The new log end: the end of the last batch that ends at or below `offset`, with its segment and file

@@ -9,7 +9,7 @@ import { classifyDiskError } from '../disk/disk-failure.ts';
 import { readFully } from '../disk/write-fully.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { segmentFileName, TEMPORARY_SUFFIX } from '../segment/segment-files.ts';
+import { segmentFileName, TEMPORARY_SUFFIX } from '../disk/segment-files.ts';
 import type { Segment } from '../segment/segment.ts';
 import { buildSearchIndex, type IndexingOptions } from './search-index-builder.ts';
 import { MAX_INDEX_BYTES, SearchIndex, type CandidateRange, type SearchCandidates } from './search-index.ts';

@@ -5,8 +5,8 @@ import { DiskError, readInt32, type Disk } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
 import { BatchScanner } from './batch-scanner.ts';
 import type { LogContext } from '../log-context.ts';
-import { OFFSET_INDEX_ENTRY_BYTES } from '../index/offset-index.ts';
-import { segmentFileName } from './segment-files.ts';
+import { OFFSET_INDEX_ENTRY_BYTES } from '../indexes/offset-index.ts';
+import { segmentFileName } from '../disk/segment-files.ts';
 import type { Segment } from './segment.ts';
 import { readFully } from '../disk/write-fully.ts';
 

@@ -5,7 +5,7 @@
 import { DiskError, type Disk } from '@tidemark/core';
 import { removeIfExists } from '../disk/atomic-file.ts';
 import type { LogContext } from '../log-context.ts';
-import { DELETED_SUFFIX, segmentFileName, type SegmentFileKind } from './segment-files.ts';
+import { DELETED_SUFFIX, segmentFileName, type SegmentFileKind } from '../disk/segment-files.ts';
 import type { Segment } from './segment.ts';
 
 const KINDS = ['log', 'index', 'timeindex', 'snapshot'] as const;

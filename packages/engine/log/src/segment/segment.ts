@@ -4,11 +4,11 @@
 
 import { invariant } from '@tidemark/core';
 import type { FileLease } from '../disk/open-files.ts';
-import type { Checksum } from '../index/checksum.ts';
-import { SegmentIndexes, type IndexChecksums } from '../index/segment-indexes.ts';
+import type { Checksum } from '../indexes/checksum.ts';
+import { SegmentIndexes, type IndexChecksums } from '../indexes/segment-indexes.ts';
 import { isCompacted, maxSegmentMs, type LogConfig } from '../log-config.ts';
-import { TransactionIndex } from '../transaction/transaction-index.ts';
-import { segmentFileName } from './segment-files.ts';
+import { TransactionIndex } from '../indexes/transaction-index.ts';
+import { segmentFileName } from '../disk/segment-files.ts';
 
 /** Index offsets are int32, relative to the base offset of the segment. */
 export const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;

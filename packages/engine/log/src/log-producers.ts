@@ -1,14 +1,14 @@
 // What a leader needs to know of the producers of a log. Includes appends that are not written yet.
 
 import type { Failure, Offset, ProducerId } from '@tidemark/core';
-import type { AppendBatch } from '../append/appender.ts';
-import type { LogState } from '../log-state.ts';
-import type { TransactionStart } from '../transaction/pending-transactions.ts';
-import type { ProducerBudget } from './producer-budget.ts';
-import { RETRY_WINDOW_MS } from './producer-budget.ts';
-import type { ProducerEntry } from './producer-sequences.ts';
-import { encodeProducerSnapshot } from './producer-snapshot.ts';
-import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer-state.ts';
+import type { AppendBatch } from './append/appender.ts';
+import type { LogState } from './log-state.ts';
+import type { TransactionStart } from './producer/pending-transactions.ts';
+import type { ProducerBudget } from './producer/producer-budget.ts';
+import { RETRY_WINDOW_MS } from './producer/producer-budget.ts';
+import type { ProducerEntry } from './producer/producer-sequences.ts';
+import { encodeProducerSnapshot } from './producer/producer-snapshot.ts';
+import { SCHEDULED_PRODUCER_ID, type ProducerMarker } from './producer/producer-state.ts';
 
 const MAX_PRODUCERS_AT_START = 1_000;
 

@@ -2,8 +2,8 @@
 // marker may still be above the high watermark (Kafka's ProducerStateManager). Contract: open transactions
 // are in the order of their first offsets. `revert` undoes changes of failed writes.
 
-import type { ProducerEntry } from '../producer/producer-sequences.ts';
-import type { AbortedTransaction } from './aborted-transaction.ts';
+import type { ProducerEntry } from './producer-sequences.ts';
+import type { AbortedTransaction } from '../indexes/aborted-transaction.ts';
 
 /** A committed or aborted transaction, with the same fields as in the index of aborted ones. */
 export type EndedTransaction = AbortedTransaction;

@@ -5,9 +5,9 @@
 
 import type { DiskFile } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
-import { BatchScanner, SCAN_BUFFER_BYTES } from '../segment/batch-scanner.ts';
-import { Segment } from '../segment/segment.ts';
-import { SegmentIndexes } from './segment-indexes.ts';
+import { BatchScanner, SCAN_BUFFER_BYTES } from './batch-scanner.ts';
+import { Segment } from './segment.ts';
+import { SegmentIndexes } from '../indexes/segment-indexes.ts';
 
 /**
  * Builds the indexes of a segment by scanning its log file. If `known` already indexes the beginning of the

@@ -8,8 +8,8 @@ import {
   batchProducerId,
   batchRecordCount,
 } from '@tidemark/record';
-import type { ProducerState } from '../producer/producer-state.ts';
-import type { AbortedTransaction } from './aborted-transaction.ts';
+import type { ProducerState } from './producer-state.ts';
+import type { AbortedTransaction } from '../indexes/aborted-transaction.ts';
 
 /**
  * The marker is at `at` in `bytes` and has the given offset. Returns the transaction that it aborts, if any.

@@ -3,13 +3,13 @@
 // they are for recent segments.
 
 import type { LogContext } from '../log-context.ts';
-import { rebuildProducers, replayProducer } from '../producer/producer-rebuild.ts';
-import { ProducerState } from '../producer/producer-state.ts';
+import { rebuildProducers, replayProducer } from './producer-rebuild.ts';
+import { ProducerState } from './producer-state.ts';
 import { replayHeaders } from '../segment/header-replay.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import type { Segment } from '../segment/segment.ts';
-import type { AbortedTransaction } from './aborted-transaction.ts';
-import type { AbortedRange } from './transaction-index.ts';
+import type { AbortedTransaction } from '../indexes/aborted-transaction.ts';
+import type { AbortedRange } from '../indexes/transaction-index.ts';
 
 interface SearchedLog {
   readonly directory: string;

@@ -7,7 +7,7 @@ import { readWholeFile } from '../disk/atomic-file.ts';
 import { checksumOf, matchesChecksum, type Checksum } from './checksum.ts';
 import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex } from './offset-index.ts';
 import { persistIndexEntries } from './persist-entries.ts';
-import { segmentFileName } from '../segment/segment-files.ts';
+import { segmentFileName } from '../disk/segment-files.ts';
 import { TIME_INDEX_ENTRY_BYTES, TimeIndex } from './time-index.ts';
 
 /** Larger index files are corrupt. This is the maximum of `segment.index.bytes`. */

@@ -4,8 +4,8 @@
 
 import { buildIndexes } from './index-builder.ts';
 import type { IndexCache, LogContext } from '../log-context.ts';
-import { loadIndexes, type IndexChecksums, type SegmentIndexes } from './segment-indexes.ts';
-import type { Segment } from '../segment/segment.ts';
+import { loadIndexes, type IndexChecksums, type SegmentIndexes } from '../indexes/segment-indexes.ts';
+import type { Segment } from './segment.ts';
 
 const ENTRY_OVERHEAD_BYTES = 512;
 

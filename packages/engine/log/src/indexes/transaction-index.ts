@@ -7,10 +7,10 @@
 import { DiskError, invariant, type Disk, type DiskFile } from '@tidemark/core';
 import { readWholeFile } from '../disk/atomic-file.ts';
 import { readFully } from '../disk/write-fully.ts';
-import { checksumOf, matchesChecksum, type Checksum } from '../index/checksum.ts';
-import { IndexEntries } from '../index/index-entries.ts';
-import { persistIndexEntries } from '../index/persist-entries.ts';
-import { segmentFileName } from '../segment/segment-files.ts';
+import { checksumOf, matchesChecksum, type Checksum } from './checksum.ts';
+import { IndexEntries } from './index-entries.ts';
+import { persistIndexEntries } from './persist-entries.ts';
+import { segmentFileName } from '../disk/segment-files.ts';
 import {
   ABORTED_TRANSACTION_BYTES as ENTRY_BYTES,
   isValidAbortedEntry,
