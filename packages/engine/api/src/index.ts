@@ -55,7 +55,7 @@ export { runRequest, type OnDenied } from './run-request.ts';
 export { TrafficMeter, type TrafficTotals } from './traffic/traffic-meter.ts';
 export { partitionHealth, type PartitionHealth } from './health/partition-health.ts';
 export { clientEndpoint, IN_PROCESS_ENDPOINT } from './requests/cluster/metadata-responses.ts';
-export { checkDuplicates } from './requests/duplicate-limit.ts';
+export { checkDuplicateIds } from './requests/duplicate-ids.ts';
 export { mayRepeatPartition } from './requests/partition-validation.ts';
 export {
   allowedOperations,

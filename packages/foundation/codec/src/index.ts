@@ -1,7 +1,7 @@
 export * from './field-codec.ts';
 export * from './owner.ts';
 export * as kafkaTypes from './kafka/kafka-types.ts';
-export { MAX_ITEMS, ProtocolError, WireReader, type ItemLimit } from './kafka/reader.ts';
+export { DEFAULT_MAX_ENTRIES, ProtocolError, WireReader, type EntryLimit } from './kafka/reader.ts';
 export {
   Field,
   MessageSchema,

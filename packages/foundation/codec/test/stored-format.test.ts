@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { MalformedRecord, MAX_ITEMS, StoredFormat, storedTypes } from '@tidemark/codec';
+import { MalformedRecord, DEFAULT_MAX_ENTRIES, StoredFormat, storedTypes } from '@tidemark/codec';
 
 const { array, bytes, int64, string, struct, tag } = storedTypes;
 
@@ -10,7 +10,7 @@ describe('a stored format', () => {
   const value = { names: ['a'], data: Uint8Array.of(7), time: 0 };
 
   it('reads lists of any length, even if each element takes a single byte', () => {
-    const names = new Array<string>(MAX_ITEMS + 1).fill('');
+    const names = new Array<string>(DEFAULT_MAX_ENTRIES + 1).fill('');
     expect(format.decode(format.encode({ ...value, names })).names).to.have.length(names.length);
   });
 

@@ -115,7 +115,7 @@ export class KafkaClient {
     });
     this.#socket.write(encoded(api, version, request as never));
     const reader = new WireReader(await responded);
-    reader.limitItems({ max: Infinity, numberWeight: 1 });
+    reader.limitEntries({ max: Infinity, numberWeight: 1 });
     responseHeader.read(reader, responseHeaderVersion(api, version));
     return api.response.read(reader, version) as Response;
   }

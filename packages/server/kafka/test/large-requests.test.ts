@@ -5,7 +5,7 @@ import { WireReader, WireWriter } from '@tidemark/codec';
 import { entryLimits } from '@tidemark/net';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/generated/apis.ts';
-import { itemLimit } from '../src/server/item-limit.ts';
+import { apiEntryLimit } from '../src/server/api-entry-limit.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 
 const times = <T>(length: number, item: (at: number) => T): T[] =>
@@ -134,7 +134,10 @@ describe('large requests of Kafka clients', () => {
 
   it('may reassign every partition of the cluster, even if each has its own topic and five replicas', () => {
     const partitions = 10_000;
-    const { max, numberWeight } = itemLimit(apis.alterPartitionReassignments.key, entryLimits(0, partitions));
+    const { max, numberWeight } = apiEntryLimit(
+      apis.alterPartitionReassignments.key,
+      entryLimits(0, partitions),
+    );
     expect(max).above(partitions * (2 + 5 * numberWeight));
   });
 
@@ -153,7 +156,7 @@ describe('large requests of Kafka clients', () => {
       const writer = new WireWriter();
       apis.offsetFetch.request.write(writer, 7, { groupId: 'g', topics, requireStable: false });
       const reader = new WireReader(Buffer.concat(writer.finish()));
-      reader.limitItems(itemLimit(apis.offsetFetch.key, entryLimits(4 * 1024 ** 3, 0)));
+      reader.limitEntries(apiEntryLimit(apis.offsetFetch.key, entryLimits(4 * 1024 ** 3, 0)));
       apis.offsetFetch.request.read(reader, 7);
     };
     expect(read([{ name: 't', partitionIndexes: times(900_000, (at) => at) }])).not.to.throw();

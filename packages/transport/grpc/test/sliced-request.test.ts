@@ -5,7 +5,7 @@ import { grpcRequest } from '../../../../test/integration/memory/filled-requests
 import { methodSchemas } from '../src/definitions.ts';
 import { withDecodeLimits, type PricedMethod } from '../src/server/decode-limits.ts';
 import { serverLogService } from '../src/server/log-service.ts';
-import { MAX_PRODUCE_ITEMS } from '../src/server/produce-codec.ts';
+import { MAX_PRODUCE_ENTRIES } from '../src/server/produce-limits.ts';
 import { serverQueueService } from '../src/server/queue-service.ts';
 import { serverRecordService } from '../src/server/record-service.ts';
 import { EncodedRequest, takeLongRequest } from '../src/server/single-request.ts';
@@ -98,11 +98,11 @@ describe('a request that is decoded in slices', () => {
   });
 
   it('is subject to the limits of a whole request', async () => {
-    const records = times(MAX_PRODUCE_ITEMS / 2 + 1, () => ({ headers: [{}] }));
-    expect(await errorOf(produceRecords, { records })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
+    const records = times(MAX_PRODUCE_ENTRIES / 2 + 1, () => ({ headers: [{}] }));
+    expect(await errorOf(produceRecords, { records })).to.contain(`at most ${MAX_PRODUCE_ENTRIES}`);
     expect(await errorOf(addJobs, { jobs: times(10_001, () => ({})) })).to.contain('10001 jobs');
-    expect(await errorOf(commit, { writes: [{ records }] })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
-    expect(await errorOf(recordStream, { write: { records } })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
+    expect(await errorOf(commit, { writes: [{ records }] })).to.contain(`at most ${MAX_PRODUCE_ENTRIES}`);
+    expect(await errorOf(recordStream, { write: { records } })).to.contain(`at most ${MAX_PRODUCE_ENTRIES}`);
     const topics = times(5_000, () => 'a'.repeat(249));
     expect(await errorOf(recordStream, { start: { topics } })).to.contain('MESSAGE_TOO_LARGE');
     const partitions = times(30_001, () => ({}));

@@ -16,7 +16,7 @@ export { identifyPeer } from './peer/identify-peer.ts';
 export { TcpNetwork, type PeerQueueStats, type TcpNetworkOptions } from './peer/tcp-network.ts';
 export { MIN_WINDOW_BYTES, type ReceiveWindow, ReceiveWindows } from './receive-windows.ts';
 export { ReceiveMemory, type ReceiveAllocation } from './receive-memory.ts';
-export { entryLimits, type EntryLimits } from './request-entries.ts';
+export { entryLimits, type EntryLimits } from './entry-limits.ts';
 export { secureConnection, type TlsConnectionOptions } from './security/tls-connection.ts';
 export { TlsMemory } from './security/tls-memory.ts';
 export { type ChunkReceiver, readSocket } from './socket-reader.ts';

@@ -23,9 +23,9 @@ export class ProtocolError extends Error {
  * Default maximum number of array elements and unknown tagged fields in one message. An element takes a few
  * bytes on the wire, but hundreds in memory.
  */
-export const MAX_ITEMS = 200_000;
+export const DEFAULT_MAX_ENTRIES = 200_000;
 
-export interface ItemLimit {
+export interface EntryLimit {
   readonly max: number;
   /**
    * How much each number in an array of numbers counts towards `max`, up to 1. Every other element counts as
@@ -34,14 +34,14 @@ export interface ItemLimit {
   readonly numberWeight: number;
 }
 
-const DEFAULT_LIMIT: ItemLimit = { max: MAX_ITEMS, numberWeight: 1 };
+const DEFAULT_LIMIT: EntryLimit = { max: DEFAULT_MAX_ENTRIES, numberWeight: 1 };
 
 /** The text form of a UUID of 16 zero bytes. */
 export const ZERO_UUID = 'A'.repeat(22);
 
 const TWO_TO_32 = 2 ** 32;
 /** Messages with more elements bypass the cache of UUIDs, because a miss is expensive. */
-const MAX_CACHED_ITEMS = 100;
+const MAX_CACHED_ENTRIES = 100;
 /**
  * Up to this length in bytes, ASCII is decoded faster character by character than with a call of the decoder.
  */
@@ -59,13 +59,13 @@ export class WireReader {
    * Counts what has been decoded so far. The readers of all parts of a message share this object, so the
    * limit applies to the whole message.
    */
-  readonly #items: { count: number; stringBytes: number; limit: ItemLimit };
+  readonly #entries: { count: number; stringBytes: number; limit: EntryLimit };
 
-  constructor(bytes: Uint8Array, items = { count: 0, stringBytes: 0, limit: DEFAULT_LIMIT }) {
+  constructor(bytes: Uint8Array, entries = { count: 0, stringBytes: 0, limit: DEFAULT_LIMIT }) {
     this.#bytes = bytes;
     this.#at = 0;
     this.#end = bytes.length;
-    this.#items = items;
+    this.#entries = entries;
   }
 
   get remaining(): number {
@@ -73,11 +73,11 @@ export class WireReader {
   }
 
   /**
-   * What has been read from the whole message: the number of array elements as weighted by `ItemLimit`, and
+   * What has been read from the whole message: the number of array elements as weighted by `EntryLimit`, and
    * the size of the strings.
    */
   get decoded(): { readonly count: number; readonly stringBytes: number } {
-    return this.#items;
+    return this.#entries;
   }
 
   /** Returns the position before the next `length` bytes and skips them. */
@@ -146,7 +146,7 @@ export class WireReader {
     const at = this.#take(16);
     const bytes = this.#bytes;
     const text =
-      this.#items.count > MAX_CACHED_ITEMS
+      this.#entries.count > MAX_CACHED_ENTRIES
         ? readUuid(bytes, at)
         : uuidCache.text(
             readWord(bytes, at),
@@ -176,7 +176,7 @@ export class WireReader {
     if (length === 0) return '';
     const at = this.#take(length);
     const end = at + length;
-    this.#items.stringBytes += length;
+    this.#entries.stringBytes += length;
     if (length <= MAX_SHORT_STRING) {
       const codes = new Array<number>(length);
       let seen = 0;
@@ -190,21 +190,21 @@ export class WireReader {
 
   /** Reads `bytes`, a part of this message. Its elements count against the same limit. */
   within(bytes: Uint8Array): WireReader {
-    return new WireReader(bytes, this.#items);
+    return new WireReader(bytes, this.#entries);
   }
 
-  /** Replaces `MAX_ITEMS` for this message. */
-  limitItems(limit: ItemLimit): void {
-    this.#items.limit = limit;
+  /** Replaces `DEFAULT_MAX_ENTRIES` for this message. */
+  limitEntries(limit: EntryLimit): void {
+    this.#entries.limit = limit;
   }
 
   /** Checks the length of an array before it is allocated. Each element takes at least one byte. */
   count(length: number, areNumbers = false): number {
     if (length > this.remaining)
       throw new ProtocolError(`an array of ${length} elements does not fit the message`);
-    const { max, numberWeight } = this.#items.limit;
-    this.#items.count += areNumbers ? length * numberWeight : length;
-    if (this.#items.count > max)
+    const { max, numberWeight } = this.#entries.limit;
+    this.#entries.count += areNumbers ? length * numberWeight : length;
+    if (this.#entries.count > max)
       throw new ProtocolError(`the message has more than ${max} elements: split it`);
     return length;
   }

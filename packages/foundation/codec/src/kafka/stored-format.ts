@@ -3,7 +3,7 @@
 
 import { readInt16 } from '@tidemark/core';
 import { MalformedRecord } from '../field-codec.ts';
-import { ProtocolError, WireReader, type ItemLimit } from './reader.ts';
+import { ProtocolError, WireReader, type EntryLimit } from './reader.ts';
 import { MessageSchema, type Field } from './schema.ts';
 import { WireWriter } from './writer.ts';
 
@@ -11,7 +11,7 @@ import { WireWriter } from './writer.ts';
  * Stored records have no limit on their number of elements, because every record that was written must be
  * readable. The record's size already bounds that number.
  */
-const NO_LIMIT: ItemLimit = { max: Infinity, numberWeight: 1 };
+const NO_LIMIT: EntryLimit = { max: Infinity, numberWeight: 1 };
 
 interface FormatOptions {
   /**
@@ -51,7 +51,7 @@ export class StoredFormat<Decoded, Encoded> {
 
   decode(bytes: Uint8Array, version = versionOf(bytes)): Decoded {
     const reader = new WireReader(bytes);
-    reader.limitItems(NO_LIMIT);
+    reader.limitEntries(NO_LIMIT);
     try {
       if (this.#options.omitsVersion !== true) reader.int16();
       const value = this.#schema.read(reader, this.#known(version));

@@ -53,7 +53,7 @@ import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
 import { KnownGaps } from '../requests/known-gaps.ts';
 import { KnownBrokers } from './known-brokers.ts';
-import { itemLimit } from './item-limit.ts';
+import { apiEntryLimit } from './api-entry-limit.ts';
 import { ProducerStream } from './producer-stream.ts';
 import { RequestCall } from './request-call.ts';
 import { ResponseQueue, type Header, type Slot } from './response-queue.ts';
@@ -378,7 +378,7 @@ export class Connection {
     if (error !== undefined) throw new ProtocolError(error);
     if (requestHeaderVersion(handler.api, header.apiVersion) === 2) skipTaggedFields(reader);
     const { partitionCount } = this.#options.context.metadata.image;
-    reader.limitItems(itemLimit(header.apiKey, entryLimits(this.#options.heapBytes, partitionCount)));
+    reader.limitEntries(apiEntryLimit(header.apiKey, entryLimits(this.#options.heapBytes, partitionCount)));
     const request = handler.api.request.read(reader, header.apiVersion);
     const { disk } = this.#options.context;
     const action = disk?.isWithdrawn === true ? actionWhileWithdrawn(header.apiKey) : 'serve';

@@ -13,7 +13,8 @@ import { ProduceStreamMessage } from '../client/produce-request.ts';
 import { logService } from '../definitions.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
 import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
-import { ACKS, chargeItemBudget, newItemBudget, readAcks, writeError } from './produce-codec.ts';
+import { ACKS, readAcks, writeError } from './produce-codec.ts';
+import { EntryCounter } from './produce-limits.ts';
 
 const EMPTY = Buffer.alloc(0);
 
@@ -71,10 +72,10 @@ function readBatch(reader: MessageReader): ForwardedBatchOutput {
 }
 
 function decodeRequest(bytes: Buffer): ForwardProduceRequestOutput {
-  const allowance = newItemBudget();
+  const entries = new EntryCounter();
   const batches: ForwardedBatchOutput[] = [];
   for (const reader = new MessageReader(bytes); reader.next();) {
-    chargeItemBudget(allowance);
+    entries.add();
     if (reader.field === 1) batches.push(readBatch(reader.nested()));
     else reader.skip();
   }

@@ -7,11 +7,8 @@ import { asSerializer } from '../grpc-internals/copied-message.ts';
 import { MAX_CONTENT_REQUEST_BYTES, withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { encodeFetchStreamResponse } from './fetch-codec.ts';
 import { forwardProduceMethod } from './forward-codec.ts';
-import {
-  checkPartitionCount,
-  decodeProduceStreamRequest,
-  encodeProduceStreamResponse,
-} from './produce-codec.ts';
+import { decodeProduceStreamRequest, encodeProduceStreamResponse } from './produce-codec.ts';
+import { checkPartitionCount } from './produce-limits.ts';
 import type { RequestSize } from './request-size.ts';
 import { encodeShareStreamResponse } from './share-fetch-codec.ts';
 

@@ -2,7 +2,6 @@
 // as proto-loader (verified by a property test), but without an intermediate message. `batches` is a view of
 // the received bytes.
 
-import { TidemarkError } from '@tidemark/core';
 import type {
   AcksOutput,
   HeaderOutput,
@@ -15,41 +14,9 @@ import type {
   ResponseError,
 } from '@tidemark/messages';
 import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
+import { checkPartitionCount } from './produce-limits.ts';
 
 const EMPTY = Buffer.alloc(0);
-
-/**
- * Maximum number of partitions, plain records and headers in one request. An empty one takes 2 bytes on the
- * wire but about 200 bytes in memory, so the limit on the request size is not sufficient.
- */
-export const MAX_PRODUCE_ITEMS = 100_000;
-/** A partition needs three times as much memory as a record, because it gets its own result. */
-const MAX_PRODUCE_PARTITIONS = 30_000;
-
-/** The remaining number of items that one request may contain. */
-export interface ItemBudget {
-  left: number;
-}
-
-export const newItemBudget = (): ItemBudget => ({ left: MAX_PRODUCE_ITEMS });
-
-/** Throws INVALID_REQUEST if the request has too many items. */
-export function chargeItemBudget(allowance: ItemBudget, count = 1): void {
-  allowance.left -= count;
-  if (allowance.left < 0) {
-    throw new TidemarkError(
-      'INVALID_REQUEST',
-      `a request can have at most ${MAX_PRODUCE_ITEMS} partitions, plain records and headers; divide it`,
-    );
-  }
-}
-
-/** Throws INVALID_REQUEST if a message of ProduceStream has too many partitions. */
-export function checkPartitionCount(count: number): void {
-  if (count <= MAX_PRODUCE_PARTITIONS) return;
-  const text = `a request can have at most ${MAX_PRODUCE_PARTITIONS} partitions; divide it`;
-  throw new TidemarkError('INVALID_REQUEST', text);
-}
 
 /** The index of a name is its number on the wire. */
 export const ACKS: readonly AcksOutput[] = ['ACKS_UNSPECIFIED', 'ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'];

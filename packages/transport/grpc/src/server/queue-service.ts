@@ -1,4 +1,4 @@
-// The definition of QueueService for servers. AddJobs may be larger than other requests, so its items are
+// The definition of QueueService for servers. AddJobs may be larger than other requests, so its entries are
 // counted before they are decoded.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
@@ -7,7 +7,7 @@ import type { AddJobsRequestOutput } from '@tidemark/messages';
 import { queueService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits, type DecodeLimits, type RecordMethod } from './decode-limits.ts';
-import { MAX_PRODUCE_ITEMS } from './produce-codec.ts';
+import { MAX_PRODUCE_ENTRIES } from './produce-limits.ts';
 
 /** Maximum size of an AddJobs request. It equals the default message size limit of gRPC clients. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
@@ -45,7 +45,7 @@ function checkAddJobsRequest(bytes: Buffer): void {
   }
   if (jobs !== 1) requireAtMost(bytes.length, 'bytes', MAX_REQUEST_BYTES);
   requireAtMost(jobs, 'jobs', MAX_JOBS);
-  requireAtMost(headers, 'headers', MAX_PRODUCE_ITEMS);
+  requireAtMost(headers, 'headers', MAX_PRODUCE_ENTRIES);
 }
 
 function requireAtMost(count: number, unit: string, max: number): void {

@@ -1,4 +1,4 @@
-// The definition of RecordService for servers. Its produce requests are limited in size and in items, like
+// The definition of RecordService for servers. Its produce requests are limited in size and in entries, like
 // those of LogService.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
@@ -16,7 +16,8 @@ import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { acceptingEncoded } from '../service-codecs.ts';
 import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
-import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
+import { readAcks, readHeader } from './produce-codec.ts';
+import { checkProduceEntries, EntryCounter } from './produce-limits.ts';
 import {
   encodeCommitTransactionResponse,
   encodeProduceRecordsResponse,
@@ -25,7 +26,7 @@ import {
 import { withEncodedResponses } from './received-records-codec.ts';
 import type { RequestSize } from './request-size.ts';
 
-function readNewRecord(reader: MessageReader, allowance: ItemBudget): NewRecordOutput {
+function readNewRecord(reader: MessageReader, entries: EntryCounter): NewRecordOutput {
   const record: NewRecordOutput = { headers: [], id: '' };
   while (reader.next()) {
     switch (reader.field) {
@@ -38,7 +39,7 @@ function readNewRecord(reader: MessageReader, allowance: ItemBudget): NewRecordO
         record._value = 'value';
         break;
       case 3:
-        chargeItemBudget(allowance);
+        entries.add();
         record.headers.push(readHeader(reader.nested()));
         break;
       case 4:
@@ -64,20 +65,20 @@ function readNewRecord(reader: MessageReader, allowance: ItemBudget): NewRecordO
 }
 
 /** Reads a field that TopicRecords and ProduceRecordsRequest have in common, and skips any other. */
-function readWriteField(reader: MessageReader, write: TopicRecordsOutput, allowance: ItemBudget): void {
+function readWriteField(reader: MessageReader, write: TopicRecordsOutput, entries: EntryCounter): void {
   if (reader.field === 1) write.topic = reader.string();
   else if (reader.field === 2) {
     write.partition = reader.int32();
     write._partition = 'partition';
   } else if (reader.field === 3) {
-    chargeItemBudget(allowance);
-    write.records.push(readNewRecord(reader.nested(), allowance));
+    entries.add();
+    write.records.push(readNewRecord(reader.nested(), entries));
   } else reader.skip();
 }
 
-function readTopicRecords(reader: MessageReader, allowance: ItemBudget): TopicRecordsOutput {
+function readTopicRecords(reader: MessageReader, entries: EntryCounter): TopicRecordsOutput {
   const write: TopicRecordsOutput = { topic: '', records: [] };
-  while (reader.next()) readWriteField(reader, write, allowance);
+  while (reader.next()) readWriteField(reader, write, entries);
   return write;
 }
 
@@ -88,12 +89,12 @@ function checkSize({ length }: Buffer, maxBytes: number): void {
 }
 
 export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsRequestOutput {
-  const allowance = newItemBudget();
+  const entries = new EntryCounter();
   const request: ProduceRecordsRequestOutput = { topic: '', records: [], acks: 'ACKS_UNSPECIFIED' };
   const reader = new MessageReader(bytes);
   while (reader.next()) {
     if (reader.field === 4) request.acks = readAcks(reader);
-    else readWriteField(reader, request, allowance);
+    else readWriteField(reader, request, entries);
   }
   return request;
 }
@@ -118,7 +119,7 @@ function findWrite(bytes: Buffer): MessageReader | undefined {
 
 function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamRequestOutput {
   const write = findWrite(bytes);
-  if (write !== undefined) return { kind: 'write', write: readTopicRecords(write, newItemBudget()) };
+  if (write !== undefined) return { kind: 'write', write: readTopicRecords(write, new EntryCounter()) };
   // The message is copied before decoding, because `bytes` is a borrowed buffer and the handler retains that
   // buffer only for records.
   return recordService.ProduceRecordStream.requestDeserialize(Buffer.from(bytes));
@@ -128,10 +129,10 @@ function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamReq
  * Decodes a ConsumedRecords message. Its byte fields are copied, because views would keep the whole request
  * in memory, including any padding.
  */
-function readConsumed(reader: MessageReader, allowance: ItemBudget): ConsumedRecordsOutput {
+function readConsumed(reader: MessageReader, entries: EntryCounter): ConsumedRecordsOutput {
   const consumed: ConsumedRecordsOutput = { resumeToken: Buffer.alloc(0), deliveryIds: [] };
   while (reader.next()) {
-    chargeItemBudget(allowance);
+    entries.add();
     if (reader.field === 1) consumed.resumeToken = Buffer.from(reader.bytes());
     else if (reader.field === 2) consumed.deliveryIds.push(Buffer.from(reader.bytes()));
     else reader.skip();
@@ -150,20 +151,19 @@ function readSequence(reader: MessageReader): TransactionSequenceOutput {
 }
 
 function decodeCommitTransactionRequest(bytes: Buffer): CommitTransactionRequestOutput {
-  const allowance = newItemBudget();
+  const entries = new EntryCounter();
   const request: CommitTransactionRequestOutput = { writes: [] };
   for (const reader = new MessageReader(bytes); reader.next();) {
-    chargeItemBudget(allowance);
-    if (reader.field === 1) request.writes.push(readTopicRecords(reader.nested(), allowance));
-    else if (reader.field === 2) request.consumed = readConsumed(reader.nested(), allowance);
+    entries.add();
+    if (reader.field === 1) request.writes.push(readTopicRecords(reader.nested(), entries));
+    else if (reader.field === 2) request.consumed = readConsumed(reader.nested(), entries);
     else if (reader.field === 3) request.sequence = readSequence(reader.nested());
     else reader.skip();
   }
   return request;
 }
 
-const checkItemCount = (_: Buffer, { entryCount }: RequestSize): void =>
-  chargeItemBudget(newItemBudget(), entryCount);
+const checkEntries = (_: Buffer, { entryCount }: RequestSize): void => checkProduceEntries(entryCount);
 
 /** The calls with records, and their decoders. */
 const decoders = {
@@ -178,19 +178,19 @@ export function serverRecordService(entries?: DecodeLimits['entries']): ServiceD
     CommitTransaction: {
       ...recordService.CommitTransaction,
       responseSerialize: acceptingEncoded(encodeCommitTransactionResponse),
-      checkRequest: checkItemCount,
+      checkRequest: checkEntries,
     },
     ProduceRecords: {
       ...recordService.ProduceRecords,
       responseSerialize: acceptingEncoded(encodeProduceRecordsResponse),
-      checkRequest: checkItemCount,
+      checkRequest: checkEntries,
     },
     ProduceRecordStream: {
       ...recordService.ProduceRecordStream,
       responseSerialize: encodeProduceRecordStreamResponse,
       checkRequest(request: Buffer, size: RequestSize) {
         findWrite(request);
-        checkItemCount(request, size);
+        checkEntries(request, size);
       },
     },
     ReadRecords: withEncodedResponses(recordService.ReadRecords),

@@ -32,7 +32,7 @@ interface ItemResponse {
 }
 
 export const MAX_RECURRING_NAME_LENGTH = 249;
-const MAX_ITEMS = 1_000;
+const DEFAULT_MAX_ENTRIES = 1_000;
 const TIMEOUT_MS = 10_000;
 const ACCEPTED_MS = 1_000;
 /**
@@ -53,8 +53,10 @@ export async function handleScheduleItems<Wire extends WirePartition, Fields ext
   respond: (wire: Wire, destination: Destination, topic: TopicName) => Promise<Fields | Failure>,
   deleted?: Fields,
 ): Promise<(ItemResponse & Partial<Fields>)[]> {
-  if (wires.length > MAX_ITEMS) {
-    throw new MalformedRequest(`the request has ${wires.length} entries, above the limit of ${MAX_ITEMS}`);
+  if (wires.length > DEFAULT_MAX_ENTRIES) {
+    throw new MalformedRequest(
+      `the request has ${wires.length} entries, above the limit of ${DEFAULT_MAX_ENTRIES}`,
+    );
   }
   let barrier: Promise<unknown> | undefined;
   const run = async (wire: Wire): Promise<Fields | Failure> => {

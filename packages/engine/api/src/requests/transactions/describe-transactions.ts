@@ -12,7 +12,7 @@ import { onTransactionalIds } from '../../access/access-rule.ts';
 import { charged, perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { checkDuplicates } from '../duplicate-limit.ts';
+import { checkDuplicateIds } from '../duplicate-ids.ts';
 import { preparedTimestampField } from './transaction-requests.ts';
 
 export const describeTransactions = defineRequest({
@@ -24,7 +24,7 @@ export const describeTransactions = defineRequest({
     { transactionalIds }: DescribeTransactionsRequestOutput,
     { caller, memory }: ApiCall,
   ): DescribeTransactionsResponse {
-    const error = checkDuplicates(transactionalIds, 'transactional IDs');
+    const error = checkDuplicateIds(transactionalIds, 'transactional IDs');
     return {
       transactions: transactionalIds.map((transactionalId): TransactionDescription => {
         const described = error ?? transactions.describe(transactionalId as TransactionalId);

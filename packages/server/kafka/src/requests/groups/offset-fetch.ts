@@ -1,7 +1,7 @@
 // OffsetFetch. Since version 8, a request names several groups. Topics are identified by ID from version 10
 // on, before by name.
 
-import { checkDuplicates, longWork, requests } from '@tidemark/api';
+import { checkDuplicateIds, longWork, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { failureDetail, type CommittedOffset, type FetchOffsetsResponse } from '@tidemark/messages';
@@ -225,7 +225,7 @@ export const offsetFetchHandler = defineHandler(offsetFetch, {
   async handle(call, request) {
     const responses: GroupResponse[] = [];
     const groups = groupsOf(request, call.version);
-    const error = checkDuplicates(
+    const error = checkDuplicateIds(
       groups.map(({ groupId }) => groupId),
       'groups',
     );

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { entryLimits } from '../src/request-entries.ts';
+import { entryLimits } from '../src/entry-limits.ts';
 
 const MIB = 1024 * 1024;
 

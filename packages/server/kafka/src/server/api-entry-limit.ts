@@ -1,7 +1,7 @@
-// The maximum number of array elements in a request. The limits are those of `entryLimits`, and this file
-// says which one applies to an API.
+// Chooses which of the node's `entryLimits` applies to an API of Kafka. The entries of its requests are the
+// elements of their arrays.
 
-import type { ItemLimit } from '@tidemark/codec';
+import type { EntryLimit } from '@tidemark/codec';
 import type { EntryLimits } from '@tidemark/net';
 import { alterPartitionReassignments } from '../requests/admin/alter-partition-reassignments.ts';
 import { createPartitions } from '../requests/admin/create-partitions.ts';
@@ -28,7 +28,7 @@ const NUMBER_WEIGHTS: ReadonlyMap<number, number> = new Map([
   [createTopics.key, 1 / 8],
 ]);
 
-export function itemLimit(apiKey: number, { answered, total }: EntryLimits): ItemLimit {
+export function apiEntryLimit(apiKey: number, { answered, total }: EntryLimits): EntryLimit {
   return {
     max: WITH_CHEAP_ELEMENTS.has(apiKey) ? total : answered,
     numberWeight: NUMBER_WEIGHTS.get(apiKey) ?? 1,

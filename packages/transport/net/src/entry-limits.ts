@@ -4,6 +4,9 @@
 // The limits are sized so that a request needs about `REQUEST_HEAP_BYTES` or a twelfth of the heap, whichever
 // is more, and a node keeps that much free. A request can need more in a cluster with many partitions, or if
 // its results are large, like the configs of existing topics.
+//
+// The packages `grpc` and `kafka` apply these limits, in `decode-limits.ts` and `api-entry-limit.ts`. Produce
+// requests over gRPC have fixed limits instead, in `produce-limits.ts`.
 
 /** The heap that one request may need on a small node, in bytes. */
 const REQUEST_HEAP_BYTES = 32 * 1024 * 1024;
