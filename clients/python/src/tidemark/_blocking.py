@@ -71,7 +71,13 @@ class Client(ClientHandle):
     @overload
     def topic(self, name: str, *, type: type[T], **options: Unpack[TopicOptions]) -> Topic[T]: ...
     def topic(self, name: str, **options: Any) -> Topic[Any]:
-        """Returns a handle to a topic with data of this `type`. The first write or worker creates it."""
+        """Returns a handle to a topic with data of this `type`. The first write or worker creates it.
+
+        `type` is a class or annotation as which the JSON is read, such as a dataclass, a Pydantic model or
+        `list[int]`. With `bytes`, values stay unchanged. Instead of `type`, pass a `deserializer` from bytes
+        to data. With neither, the data is plain JSON values. Raises InvalidRequestError for an unknown option
+        or an unsupported type.
+        """
         return Topic(name, TopicCore(self._session, name, **known(options, AllTopicOptions)))
 
     @overload
@@ -83,7 +89,10 @@ class Client(ClientHandle):
     @overload
     def queue(self, name: str, *, type: type[T], **options: Unpack[QueueOptions]) -> Queue[T]: ...
     def queue(self, name: str, **options: Any) -> Queue[Any]:
-        """Returns a handle to a job queue with data of this `type`. The first job or worker creates it."""
+        """Returns a handle to a job queue with data of this `type`. The first job or worker creates it.
+
+        `type` and `deserializer` work as in `topic`. Results and progress are always JSON.
+        """
         return Queue(name, QueueCore(self._session, name, **known(options, AllQueueOptions)))
 
     @contextlib.contextmanager
@@ -112,7 +121,10 @@ class Client(ClientHandle):
         )
 
     def add_flow(self, flow: Flow) -> AddedJob:
-        """Stores a tree of jobs as a whole, and returns its root. Each parent runs after its children."""
+        """Stores a tree of jobs as a whole, and returns its root. Each parent runs after its children.
+
+        The tree can have up to 4 MiB. Nothing is added if the ID of the root is taken.
+        """
         with adding_flow(self._session, flow) as future:
             return wait(future)
 
@@ -162,12 +174,20 @@ class Topic(TopicHandle[T]):
         wait(self._core.session.submit(self._core.create()))
 
     def send(self, data: T | Special, **options: Unpack[SendOptions]) -> Receipt:
-        """Stores one record. After UnavailableError or an interruption, it may or may not be stored."""
+        """Stores one record, and returns where it is.
+
+        It retries for `send_timeout` seconds, and then raises UnavailableError. After that or an
+        interruption, the record may or may not be stored. Raises InvalidRequestError if the data cannot be
+        serialized or is too large. Pass TOMBSTONE to delete a key, and NULL for JSON's null.
+        """
         with self._core.sending(data, **known(options, SendOptions)) as future:
             return wait(future)
 
     def producer(self, *, buffer_bytes: int = BUFFER_BYTES) -> Producer[T]:
-        """Returns a producer that holds up to `buffer_bytes` of unconfirmed records, plus one record."""
+        """Returns a producer that holds up to `buffer_bytes` of unconfirmed records, plus one record.
+
+        The default is 8 MiB. Close the producer, or use it in a `with` block, to learn of failed records.
+        """
         return Producer(ProducerCore(self._core, buffer_bytes))
 
     def read(self, **options: Unpack[ReadOptions]) -> Generator[Record[T], None, None]:
@@ -186,7 +206,12 @@ class Topic(TopicHandle[T]):
     def process(
         self, group: str, handler: Callable[[Record[T]], object], **options: Unpack[GroupOptions]
     ) -> Worker:
-        """Starts a worker that handles each record at least once, in the order of its partition."""
+        """Starts a worker that handles each record at least once, in the order of its partition.
+
+        The workers of a `group` share the partitions, and the group remembers its position. If the handler
+        raises, only that record's partition waits for the next attempt. The record becomes a dead letter
+        after the last attempt, or after UnrecoverableError. See also RetryAfter and Postpone.
+        """
         return Worker(
             GroupWorker([self._core], group, handler_of(handler), "records", **known(options, GroupOptions))
         )
@@ -199,7 +224,10 @@ class Topic(TopicHandle[T]):
         max_records: int = 500,
         **options: Unpack[GroupOptions],
     ) -> Worker:
-        """Works like `process`, with lists of one partition's records. A failed list is repeated singly."""
+        """Works like `process`, with lists of one partition's records. A failed list is repeated singly.
+
+        A list has the records that have arrived, up to `max_records` (1 to 10,000).
+        """
         return Worker(
             GroupWorker(
                 [self._core],
@@ -214,7 +242,10 @@ class Topic(TopicHandle[T]):
     def transform(
         self, group: str, handler: Callable[[Record[T], Transaction], object], **options: Unpack[GroupOptions]
     ) -> Worker:
-        """Works like `process`, and stores what the handler sends in its transaction exactly once."""
+        """Works like `process`, and stores what the handler sends in its transaction exactly once.
+
+        The handler itself can run again for a record, so its other effects can be repeated.
+        """
         return Worker(
             GroupWorker(
                 [self._core], group, handler_of(handler), "transactions", **known(options, GroupOptions)
@@ -228,7 +259,10 @@ class Producer(ProducerHandle, Generic[T]):
     def send(
         self, data: T | Special, *, key: str | bytes | UUID | None = None, **options: Unpack[RecordOptions]
     ) -> Delivery:
-        """Buffers a record. Raises UnavailableError if the buffer stays full for `send_timeout`."""
+        """Buffers a record. Raises UnavailableError if the buffer stays full for `send_timeout`.
+
+        The caller may ignore the Delivery, because `flush` and `close` report failures too.
+        """
         while (place := self._core.append(data, key, options)) is None:
             wait(runtime.submit(self._core.wait_for_room()))
         return Delivery(self._core, place)

@@ -41,7 +41,12 @@ class Queue(QueueHandle[T]):
         self._read(self._core.create())
 
     def add(self, data: T | None = None, **options: Unpack[JobOptions]) -> AddedJob:
-        """Stores a job. After UnavailableError or an interruption, it may or may not be stored."""
+        """Stores a job, and returns its ID. A taken ID is no error, but sets `is_duplicate`.
+
+        It retries for `send_timeout` seconds, and then raises UnavailableError. After that or an
+        interruption, the job may or may not be stored. Raises InvalidRequestError for invalid data or
+        options.
+        """
         with self._core.adding(data, options) as future:
             return wait(future)
 
@@ -55,13 +60,22 @@ class Queue(QueueHandle[T]):
     @overload
     def wait(self, id: str | UUID, *, timeout: float | None = None, type: type[R]) -> R: ...
     def wait(self, id: str | UUID, *, timeout: float | None = None, type: Any = None) -> Any:
-        """Returns a job's result. Raises JobFailedError, NotFoundError, or WaitTimeoutError at `timeout`."""
+        """Waits until a job has ended, and returns its result as JSON values, or as a `type`.
+
+        Raises JobFailedError if the job is dead or cancelled, NotFoundError if it is unknown, and
+        WaitTimeoutError after `timeout` seconds. The default is no limit.
+        """
         return deserialize(choose_deserializer(type, None), self._read(self._core.wait(id, timeout)))
 
     def process(
         self, handler: Callable[[Job[T]], object], *, concurrency: int = 1, max_processing_time: float = 3600
     ) -> Worker:
-        """Starts a worker for 1 to 1,000 jobs at a time. The handler's result must have a JSON form."""
+        """Starts a worker for 1 to 1,000 jobs at a time. The handler's result must have a JSON form.
+
+        If the handler raises, the attempt fails, and the job runs again after its backoff until it is dead.
+        See also UnrecoverableError, RetryAfter and Postpone. An attempt also fails after
+        `max_processing_time` seconds, up to 7 days, unless the job has a `timeout` of its own.
+        """
         return Worker(QueueWorker(self._core, handler_of(handler), concurrency, max_processing_time))
 
     def find(self, id: str | UUID) -> JobInfo[T] | None:
@@ -69,7 +83,10 @@ class Queue(QueueHandle[T]):
         return self._read(JobCalls(self._core).find(id))
 
     def cancel(self, id: str | UUID) -> CancelOutcome:
-        """Cancels an unfinished job for good. A running handler is told, and its result is ignored."""
+        """Cancels an unfinished job for good. A running handler is told, and its result is ignored.
+
+        Returns "cancelled", "finished" if the job was already completed or dead, or "not-found".
+        """
         return self._write(JobCalls(self._core).cancel(id))
 
     def run_now(self, id: str | UUID) -> bool:

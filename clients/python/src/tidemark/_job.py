@@ -88,7 +88,9 @@ class Job(Generic[T]):
         self.attempt = message.attempt
         """The number of this attempt, starting at 1."""
         self.is_last_attempt = message.last_attempt
+        """The job is dead if this attempt fails."""
         self.transaction = JobTransaction()
+        """It takes jobs and records that are stored only if this attempt completes the job."""
         self._message = message
         self._deserializer = deserializer
         self._link = link
@@ -106,10 +108,12 @@ class Job(Generic[T]):
 
     @property
     def value(self) -> bytes:
+        """The stored bytes of the payload."""
         return self._message.data
 
     @property
     def headers(self) -> dict[str, bytes | None]:
+        """The application's headers. Of several with the same name, the last one counts."""
         return from_headers(self._message.headers)
 
     def progress(self, data: object) -> None:

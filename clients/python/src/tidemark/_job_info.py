@@ -62,7 +62,10 @@ class Cron:
 
 
 class JobInfo(Generic[T]):
-    """A job at the time of a lookup. Only `find` sets `progress`, `logs` and `failures`."""
+    """A job at the time of a lookup. Only `find` sets `progress`, `logs` and `failures`.
+
+    Its times are in UTC. A time is None if it does not apply or is unknown.
+    """
 
     def __init__(self, message: pb.JobInfo, deserializer: Deserializer) -> None:
         def time(field: Any) -> datetime | None:
@@ -82,7 +85,9 @@ class JobInfo(Generic[T]):
             JobFailure(each.attempt, each.error, each.stack, to_datetime(each.failed_at_ms))
             for each in message.failures
         ]
+        """The last 100 failed attempts, the oldest first."""
         self.due_at = time("due_at_ms")
+        """When a delayed or retrying job is due."""
         self.added_at = time("added_at_ms")
         self.started_at = time("started_at_ms")
         self.finished_at = time("finished_at_ms")
@@ -103,6 +108,7 @@ class JobInfo(Generic[T]):
 
     @property
     def progress(self) -> Any:
+        """The last value of `Job.progress`, as JSON values, or None."""
         return json.loads(self._message.progress or b"null")
 
     def __repr__(self) -> str:

@@ -25,6 +25,7 @@ class AddedJob:
     """The outcome of adding a job."""
 
     id: str
+    """The given ID, or one that the broker has derived."""
     is_duplicate: bool
     """The job was dropped, because its `id` was taken."""
 

@@ -20,44 +20,77 @@ Options = TypeVar("Options", bound=Mapping[str, object])
 
 
 class ConnectOptions(TypedDict, total=False):
+    """The options of `connect`. Durations are in seconds."""
+
     tls: bool
     """Use TLS. A certificate, a login or `server_name` implies it."""
     ca_file: Path | None
+    """The PEM file of the authority that has signed the brokers' certificates."""
     cert_file: Path | None
+    """The PEM file of a client certificate. It needs `key_file`, and is read again for new connections."""
     key_file: Path | None
     server_name: str | None
+    """The name that the brokers' certificates must have, if it is not the host of their address."""
     user: str | None
+    """The name for a login with `password`. It excludes `token`."""
     password: str | None
     token: str | Callable[[], str] | None
     """A function is called in a thread, when its token is a minute old or was rejected."""
     client_id: str | None
+    """It names the client in quotas."""
     namespace: str | None
+    """It is put before the names of topics, queues and groups, with a dot."""
     send_timeout: float
-    """How long a call keeps trying. The default is 120, for which topics remember record IDs."""
+    """How long a call keeps trying, from 0.1 to a day.
+
+    The default is 120, for which topics remember record IDs.
+    """
     shutdown_timeout: float
     """How long a shutdown lets running handlers finish, up to 7 days. The default is 30."""
     transaction_prefix: str | None
+    """It begins the transactional IDs, to which ACLs apply. The default is "tidemark-USER/"."""
     middleware: Sequence[Middleware]
     """It wraps every send and every call of a handler. The first one is the outermost."""
 
 
 class TopicOptions(TypedDict, total=False):
+    """The options of `Client.topic`. An existing topic keeps its partitions and settings."""
+
     acks: Literal["all", 0, 1]
+    """Which replicas must have a record before it counts as stored.
+
+    With "all", the default, these are all in-sync replicas. With 1, it is the leader, whose failure can lose
+    the record. With 0, the record can be lost without an error.
+    """
     partitions: int
+    """The number of partitions with which it is created. The default is the cluster's."""
     replication_factor: int
+    """The number of replicas with which it is created. The default is the cluster's."""
     configs: Mapping[str, str | int]
+    """The settings with which it is created, such as `{"min.insync.replicas": 2}`."""
     serializer: Serializer
+    """Converts data to the stored value. The default leaves bytes unchanged, and writes all else as JSON."""
 
 
 class QueueOptions(TypedDict, total=False):
+    """The options of `Client.queue`. Durations are in seconds."""
+
     attempts: int
+    """How often a job is started before it is dead, from 1 to 100. The default is 5."""
     backoff: Backoff
+    """The first delay, which doubles up to an hour, or a list whose last delay repeats. The default is 10."""
     jitter: float
+    """Each backoff is shortened by a random part of up to this fraction, from 0 to 1."""
     max_active: int
+    """How many jobs can run at once over all workers. The default is no limit."""
     deduplication_window: float
+    """How long the ID of a job stays taken after it was added. The default is an hour."""
     partitions: int
+    """The number of partitions with which it is created. The default is the cluster's."""
     replication_factor: int
+    """The number of replicas with which it is created. The default is the cluster's."""
     serializer: Serializer
+    """Converts data to the stored value. The default leaves bytes unchanged, and writes all else as JSON."""
 
 
 class TypedOptions(TypedDict, total=False):
@@ -76,41 +109,63 @@ class AllQueueOptions(QueueOptions, TypedOptions):
 
 
 class RecordOptions(TypedDict, total=False):
+    """The options of a record in a producer or a transaction."""
+
     headers: Headers | None
     routing_key: str | None
+    """What the bindings of queues and groups match, such as "orders.eu.created"."""
     delay: float | None
-    """Consumers get the record after this time, up to 366 days."""
+    """Consumers get the record after this many seconds, up to 366 days."""
     at: datetime | None
+    """Consumers get the record at this time. It excludes `delay`."""
 
 
 class SendOptions(RecordOptions, total=False):
+    """The options of `Topic.send`."""
+
     key: str | bytes | UUID | None
+    """It decides the partition, so records with the same key are processed in order."""
     id: str | UUID | None
     """A record with the key and ID of a recent one is dropped. The default is random."""
     partition: int | None
+    """It overrides the choice by key."""
 
 
 class ReadOptions(TypedDict, total=False):
+    """The options of `Topic.read` and `Topic.read_batches`."""
+
     start: Start
+    """It is "earliest" (the default), a time, `{partition: offset}`, or with `follow` also "latest"."""
     follow: bool
+    """Wait for new records, instead of ending after the existing ones."""
     partitions: Sequence[int]
+    """The partitions to read. The default is all."""
     limit: int
+    """End after this many records. The default is no limit."""
 
 
 class GroupOptions(TypedDict, total=False):
+    """The options of a worker in a consumer group. Durations are in seconds."""
+
     concurrency: int
     """How many partitions are processed at the same time, from 1 to 1,000. The default is 16."""
     attempts: int
-    """From 1 to 100. The default is 5."""
+    """After this many failures, a record becomes a dead letter. The range is 1 to 100, the default 5."""
     backoff: Backoff
     """The first delay, which doubles up to an hour, or a list whose last delay repeats. The default is 10."""
     dead_letter_topic: str
+    """It is created when it is first needed. The default is the name of the group with "-dead"."""
     start: Start
+    """Where a new group begins: "earliest" (the default), "latest", a time, or `{partition: offset}`."""
     max_processing_time: float
+    """An attempt fails after this time, from 1 to a day. The default is an hour."""
     member: str
+    """A unique name in the group, with which a restarted process gets its partitions back at once."""
 
 
 class CronOptions(TypedDict, total=False):
+    """The options of each job of `Queue.cron`. `attempts`, `backoff` and `jitter` override the queue's."""
+
     key: str | UUID | None
     """Jobs with the same key run one after the other."""
     headers: Headers | None
@@ -120,17 +175,27 @@ class CronOptions(TypedDict, total=False):
     backoff: Backoff | None
     jitter: float | None
     timeout: float | None
-    """The time limit of each attempt, which replaces the worker's `max_processing_time`."""
+    """The seconds for each attempt, up to 7 days. It replaces the worker's `max_processing_time`."""
 
 
 class JobOptions(CronOptions, total=False):
+    """The options of `Queue.add`. Set at most one of `delay`, `at` and `debounce`."""
+
     id: str | UUID | None
+    """It has up to 256 bytes.
+
+    The job is dropped if one with this ID is unfinished, or was added within `deduplication_window`.
+    """
     name: str | None
+    """It tells workers and operators what kind of job it is, in up to 256 bytes."""
     delay: float | None
+    """The job is due after this many seconds, up to 366 days."""
     at: datetime | None
+    """The job is due at this time."""
     debounce: float | None
-    """The job is due after this time, and replaces the waiting job with its `id`."""
+    """The job is due after this many seconds, and replaces the waiting job with its `id`."""
     revision: int | None
+    """It uses an `id` again, if the earlier jobs with that ID have lower revisions and have ended."""
 
 
 def known(options: Options, kind: Any) -> Options:

@@ -162,6 +162,7 @@ class Record(Generic[T]):
 
     @property
     def value(self) -> bytes | None:
+        """The stored bytes, or None for a tombstone."""
         return self._message.value or (b"" if self._message.HasField("value") else None)
 
     @property
@@ -172,6 +173,7 @@ class Record(Generic[T]):
 
     @property
     def key_bytes(self) -> bytes | None:
+        """The stored key, or None for a record without a key."""
         return self._message.key or (b"" if self._message.HasField("key") else None)
 
     @property
@@ -181,6 +183,7 @@ class Record(Generic[T]):
 
     @property
     def topic(self) -> str:
+        """The name of the topic, with the namespace."""
         return self._message.topic
 
     @property
@@ -189,10 +192,12 @@ class Record(Generic[T]):
 
     @property
     def offset(self) -> int:
+        """The position of the record in its partition."""
         return self._message.offset
 
     @property
     def timestamp(self) -> datetime:
+        """The time of the record in UTC, to the millisecond."""
         return to_datetime(self._message.timestamp_ms)
 
     def __reduce__(self) -> tuple[object, ...]:
