@@ -22,7 +22,7 @@ type AddOptions struct {
 	Revision int
 	// Key makes the jobs that share it run one after the other.
 	Key string
-	// Name tells workers and operators what kind of job it is.
+	// Name tells workers and operators what kind of job it is, in up to 256 bytes.
 	Name    string
 	Headers Headers
 	// Priority is from 0 to 9, and higher ones run first. The default is 4.

@@ -53,7 +53,7 @@ type ClientOptions struct {
 	dial func(context.Context, string) (net.Conn, error)
 }
 
-// Client connects to the brokers of one cluster.
+// Client connects to the brokers of one cluster. Share one in a program, and close it at the end.
 type Client struct {
 	options  ClientOptions
 	log      *slog.Logger

@@ -24,7 +24,7 @@ const (
 	maxCompletionBytes = 15 << 20
 )
 
-// Job is one attempt of a job.
+// Job is one attempt of a job, which [Queue.Process] passes to its handler.
 type Job[T any] struct {
 	Data T
 	// These fields have the values of [AddOptions] and [AddResult].
@@ -46,6 +46,7 @@ type Job[T any] struct {
 }
 
 // Progress reports any JSON of up to 4 KiB. The latest value is sent five times per second, and can be lost.
+// The error is [ErrInvalidRequest] if the value is larger, or has no JSON form.
 func (j *Job[T]) Progress(progress any) error {
 	value, err := marshalJSON(progress)
 	if err != nil {

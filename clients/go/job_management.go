@@ -77,7 +77,7 @@ type JobCounts struct {
 	UpperBound bool
 }
 
-// Counts counts the jobs of the queue.
+// Counts counts the jobs in each state. A missing queue is empty.
 func (q *Queue[T]) Counts(ctx context.Context) (JobCounts, error) {
 	counts := &pb.GetJobCountsResponse{}
 	err := q.client.repeatable(ctx, pb.QueueService_GetJobCounts_FullMethodName, &pb.GetJobCountsRequest{Queue: q.fullName}, counts)

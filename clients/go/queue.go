@@ -29,7 +29,7 @@ type QueueOptions struct {
 	Codec Codec
 }
 
-// Queue holds jobs whose data has the type T.
+// Queue holds jobs whose data has the type T. Each job goes to one worker at a time. [NewQueue] returns one.
 type Queue[T any] struct {
 	client *Client
 	name   string

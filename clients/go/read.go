@@ -12,7 +12,7 @@ import (
 // Start says where a reader or a new group begins. The zero value is the oldest record.
 type Start struct{ position *pb.StartPosition }
 
-// StartAtLatest skips the existing records.
+// StartAtLatest skips the existing records. [Topic.Read] accepts it only with Follow.
 func StartAtLatest() Start {
 	return Start{&pb.StartPosition{Kind: &pb.StartPosition_Latest{Latest: &pb.Latest{}}}}
 }
@@ -45,7 +45,7 @@ type ReadOptions struct {
 }
 
 // Read yields the committed records without a group, each once and in the order of its partition. It resumes
-// after outages for as long as ctx lasts. A missing topic is not created.
+// after outages for as long as ctx lasts. A missing topic is not created, but yields [ErrNotFound].
 //
 // An error with a record means that its value cannot be decoded, and the loop may continue. An error without
 // a record, such as the end of ctx, is the last element. If the [Codec] asks for a delay, the loop waits.

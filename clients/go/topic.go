@@ -15,7 +15,8 @@ import (
 type Acks string
 
 const (
-	// AcksAll waits for all in-sync replicas, so the record survives the failure of a broker.
+	// AcksAll waits for all in-sync replicas, so the record survives the failure of a broker. While the partition
+	// has fewer of them than the topic's min.insync.replicas, writes are retried until SendTimeout.
 	AcksAll Acks = "all"
 	// AcksLeader waits for the partition's leader. A failure can lose the record, or store it twice.
 	AcksLeader Acks = "1"
@@ -117,6 +118,9 @@ func (c *Client) createTopic(ctx context.Context, request *pb.CreateTopicRequest
 // Send stores one record, and returns when it is stored. It retries until ctx ends or SendTimeout has passed;
 // the record may then be stored or not. All attempts carry the same ID, so the record is stored once, unless
 // partitions are added between two of them. Concurrent calls are stored in any order.
+//
+// The error is [ErrUnavailable] after SendTimeout, and [ErrInvalidRequest] if the data cannot be encoded or the
+// record is too large.
 func (t *Topic[T]) Send(ctx context.Context, data T, options *SendOptions) (Receipt, error) {
 	acks, err := t.acks.toProto()
 	if err != nil {
