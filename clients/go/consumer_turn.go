@@ -1,10 +1,15 @@
-// A turn calls the handler for consecutive records of one partition, on a goroutine of its own. It has four steps:
+// A consumer gives each partition with waiting records a turn, up to Concurrency at a time. A turn calls the handler
+// for consecutive records of its partition, on a goroutine of its own. It has four steps:
 //
-//  1. It passes the client's suspectGate.
+//  1. It passes the client's suspectGate, which makes other turns wait while a suspect runs.
 //  2. It takes records from the partition's queue and calls the handler, until a call fails or the turn is long
 //     enough. A plain consumer acknowledges each success. A transactional one collects the output.
 //  3. It commits that output, and then decides what happens to the records of a failed call (consumer_attempt.go).
 //  4. It returns the records that it has not finished to the queue, and frees its slot.
+//
+// A record is isolated if it has failed before, alone or in a batch, or if it is a suspect. It gets a turn of its own,
+// so that its outcome concerns no other record. A suspect is a record that may have crashed a process, which the broker
+// has marked. It also runs alone in the whole client, so that a further crash costs no other record an attempt.
 //
 // If a handler ignores its time limit, the watchdog's goroutine runs steps 3 and 4 instead. So the fields of a turn
 // need no lock: one goroutine uses them at a time. The consumer and the partition need consumer.mu.
@@ -37,7 +42,8 @@ type turn struct {
 	ctx      context.Context
 	watchdog watchdog
 
-	// isForSuspect means that the first record may have crashed a process. isAlone means that it begins alone.
+	// isForSuspect means that the turn's record is a suspect. isAlone means that the gate has let it begin while no
+	// other turn was running, so that a crash during the call counts as its attempt.
 	isForSuspect, isAlone bool
 	leaveGate             func()
 
@@ -52,6 +58,7 @@ type turn struct {
 	output      transactionContent
 }
 
+// run does all four steps. Each path through it leads to one call of end, here, in call or in the watchdog.
 func (t *turn) run() {
 	c := t.consumer
 	if t.isForSuspect {
@@ -91,6 +98,7 @@ func (t *turn) call(ctx context.Context, began time.Time) (continues bool) {
 	err, records, attempt := errGoexit, t.current, t.attempt
 	defer func() {
 		if !t.watchdog.endCall() {
+			// The watchdog has abandoned this call and ended the turn, whose fields must not be used any more.
 			output.watching.report(errAbandoned)
 			t.consumer.resumeAfterAbandoned()
 			return
@@ -142,6 +150,7 @@ func (t *turn) take() bool {
 	return true
 }
 
+// succeed finishes the current records, or keeps them with their output until the turn commits.
 func (t *turn) succeed(output transactionContent) {
 	if t.consumer.isTransactional {
 		t.uncommitted = append(t.uncommitted, t.current...)

@@ -1,5 +1,9 @@
-// Remembers the last small appends to a led event log while it has readers. So a reader that keeps up needs
-// no read of the log, and is not woken for a batch that has only state records.
+// Caches the last small appends to the event log of a queue, on the leader of that partition. The log has two
+// kinds of records: job events such as `completed`, which have a key, and state records, which have none and
+// are of no interest to clients.
+//
+// Clients that wait for jobs read this log. With the cache, a reader that keeps up needs no read of the log,
+// and is not woken for appends that have only state records. Nothing is cached while there is no reader.
 //
 // Contract: it is only a cache, of at most 64 KiB. The caller must not use an append before it is committed.
 
@@ -39,6 +43,7 @@ export class RecentAppends {
     return this.#readers.size > 0;
   }
 
+  /** `reader` is any object that identifies the caller until `removeReader`. */
   addReader(reader: object): void {
     this.#readers.add(reader);
     this.#partition.appendListeners.add(this.#appended);
@@ -59,7 +64,7 @@ export class RecentAppends {
     return this.#partition.leaderEpoch === this.#leaderEpoch ? this.#appends.get(offset) : undefined;
   }
 
-  /** Whether the range is known to have state records and nothing else. */
+  /** Whether cached appends without events cover exactly the offsets from `from` to below `to`. */
   hasOnlyStates(from: number, to: number): boolean {
     for (let next = this.startingAt(from); next?.events.length === 0; next = this.startingAt(next.endOffset))
       if (next.endOffset === to) return true;
@@ -68,6 +73,7 @@ export class RecentAppends {
 
   readonly #clear = (): void => this.#appends.clear();
 
+  /** The partition calls this for each append, before it is written or committed. */
   readonly #appended = (
     bytes: Uint8Array,
     _batches: unknown,

@@ -1,6 +1,9 @@
-// Reads committed records for the readers that brokers run for their own clients. Such a reader has only a
-// position, and asks any replica that can serve it. The leader also tells it where to continue if the
-// position is no longer in the log, which Kafka's consumer finds out with further requests (KIP-320).
+// Reads committed records for the gateway, which consumes on behalf of plain gRPC clients. A reader of the
+// gateway has only a position. It reads from the replica on its own broker if `canServe` allows that, and
+// otherwise sends ForwardFetch to the leader, whose handler also calls this class.
+//
+// Retention or a truncation can remove a position from the log. The leader then moves the reader: it returns
+// `movedTo` instead of records. Kafka's consumer needs further requests to find that offset (KIP-320).
 //
 // Contract: a follower never moves a reader. It returns what the leader would return, or less.
 
@@ -69,19 +72,22 @@ export class PositionReader {
   }
 
   /**
-   * Returns true if this replica is the leader, or a follower that can serve the position. The partition's
-   * watchers hear of it before a reader at the end could miss records by staying here.
+   * Returns true if this replica is the leader, or a follower that can serve the position. When the
+   * answer can change, as when replication is interrupted, the partition notifies its watchers. So a reader
+   * that waits at the end asks again, and misses no records.
    */
   canServe(partition: Partition, position: ReaderPosition): boolean {
     if (partition.isToLead) return true;
     const { following, log } = partition;
     const { offset, lastFetchedEpoch, groupId } = position;
     if (following === undefined || this.#context.settings.readsFromLeaderOnly === true) return false;
-    // See `FilteredReader.needsLeader`.
+    // A follower may not know the newest bindings of a group, and would skip their records.
     if (groupId !== '' && this.#groups.isBound(partition, groupId)) return false;
     if (checkServingReplica(partition, rangeOf(partition, position, THIS_BROKER)) !== undefined) return false;
+    // The position may be from a history that was truncated, and only the leader can tell where to continue.
     if (lastFetchedEpoch >= 0 && (log.epochAt((offset - 1) as Offset) ?? Infinity) > lastFetchedEpoch)
       return false;
+    // The leader is told that this follower has readers.
     following.consumerRead();
     return true;
   }
@@ -132,6 +138,7 @@ export class PositionReader {
       const start = { offset: outcome.logStartOffset, leaderEpoch };
       const moved = { ...emptyOutcome(partition, 0 as Offset), movedTo: start };
       if (!isBeyondLogEnd(outcome, offset)) return moved;
+      // A newer leader may have this offset, so the reader is moved only if this broker still leads.
       return new OffsetOutOfRangeCheck(this.#readBarrier)
         .confirm(partition, outcome)
         .then((confirmed) => (confirmed === outcome ? moved : confirmed));
@@ -164,6 +171,7 @@ function findMove(
   if (lastFetchedEpoch >= 0) {
     const end = log.endOffsetForEpoch(lastFetchedEpoch as LeaderEpoch);
     if (end === undefined) return start;
+    // The reader has records of its epoch that this log does not have, so it continues where they diverge.
     if (end.endOffset < offset) return { offset: end.endOffset, leaderEpoch: end.epoch };
   }
   return offset < start.offset ? start : undefined;
