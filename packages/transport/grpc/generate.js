@@ -1,6 +1,7 @@
 // Generates from proto/: the message types of the public API (packages/foundation/messages), and the service
-// definitions and the descriptor set (packages/transport/grpc), which the process loads and serves through
-// reflection. With `--check`, writes nothing and exits with code 1 if the committed files are outdated.
+// definitions, the numbers for hand-written codecs and the descriptor set (packages/transport/grpc), which
+// the process loads and serves through reflection. With `--check`, writes nothing and exits with code 1 if
+// the committed files are outdated.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync, existsSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -52,6 +53,29 @@ function joinMessages() {
   return `// Generated from proto/tidemark by packages/transport/grpc/generate.js; do not edit.\n\n${[...parts.values()].join('\n\n')}\n`;
 }
 
+/**
+ * Returns a module with the numbers that the hand-written codecs use: `NAMEField` has those of a message's
+ * fields, and `NAMEValue` those of an enum. It has only the imported ones, because clients load it, too.
+ */
+function wireNumbers(protoRoot) {
+  const sources = join(committed, '..');
+  const names = files(sources).flatMap((file) => {
+    const text = readFileSync(join(sources, file), 'utf8');
+    return /import \{([^}]*)\} from '[./]+generated\/wire-numbers.ts'/.exec(text)?.[1].match(/\w+/g) ?? [];
+  });
+  const tables = [...new Set(names)].sort().map((name) => {
+    const typeName = name.replace(/(Field|Value)$/, '');
+    const type = ['v1', 'internal.v1']
+      .map((version) => protoRoot.lookup(`tidemark.${version}`).get(typeName))
+      .find((each) => each !== null);
+    if (type === undefined) throw new Error(`a codec imports ${name}, but proto/ has no type ${typeName}`);
+    const numbers = type.fieldsArray?.map((field) => [field.name, field.id]) ?? Object.entries(type.values);
+    const lines = numbers.map(([key, number]) => `  ${key}: ${number},\n`);
+    return `export const ${name} = {\n${lines.join('')}} as const;\n`;
+  });
+  return `// Generated from proto/ by packages/transport/grpc/generate.js; do not edit.\n\n${tables.join('\n')}`;
+}
+
 try {
   const protos = files(join(root, 'proto')).filter((f) => f.endsWith('.proto'));
   execFileSync(
@@ -95,6 +119,7 @@ try {
   const protoRoot = new protobuf.Root();
   protoRoot.resolvePath = (origin, target) => join(root, 'proto', target);
   protoRoot.loadSync(protos, { keepCase: false });
+  writeFileSync(join(out, 'wire-numbers.ts'), wireNumbers(protoRoot));
   const json = JSON.stringify(protoRoot.toJSON());
   writeFileSync(
     join(out, 'root-json.ts'),

@@ -2,6 +2,12 @@
 // they were encoded to the frame that grpc-js sends. `onCopied` signals that their memory can be reused.
 import type { Buffer } from 'node:buffer';
 import { releaseBytes, type BufferPool } from '@tidemark/core';
+import {
+  AcksValue,
+  ProducePartitionField,
+  ProduceRequestField,
+  ProduceStreamRequestField,
+} from '../generated/wire-numbers.ts';
 import { asBuffer } from '../grpc-internals/copied-message.ts';
 import type { FramingMessage } from '../grpc-internals/preframed-messages.ts';
 import { frameOf } from '../message-frame.ts';
@@ -18,7 +24,7 @@ export interface ProduceEntry {
   readonly canSplit?: boolean;
 }
 
-const ACKS_CODES = { 0: 1, 1: 2, [-1]: 3 } as const;
+const ACKS_CODES = { 0: AcksValue.ACKS_NONE, 1: AcksValue.ACKS_LEADER, [-1]: AcksValue.ACKS_ALL } as const;
 
 /** A serialized request of ProduceStream or ForwardProduce. */
 export class ProduceStreamMessage implements FramingMessage {
@@ -89,27 +95,28 @@ export function encodeProduceStreamRequest(
   queue = '',
 ): ProduceStreamMessage {
   const writer = new MessageWriter();
-  writer.int(1, correlationId);
-  writer.begin(2);
-  writer.int(1, ACKS_CODES[acks]);
-  writer.int(2, timeoutMs);
+  writer.int(ProduceStreamRequestField.correlationId, correlationId);
+  writer.begin(ProduceStreamRequestField.request);
+  writer.int(ProduceRequestField.acks, ACKS_CODES[acks]);
+  writer.int(ProduceRequestField.timeoutMs, timeoutMs);
   for (const { topic, topicId, partition, currentLeaderEpoch, batches, canSplit = false } of entries) {
-    writer.begin(3);
-    writer.string(1, topic);
-    writer.string(2, topicId);
-    writer.int(3, partition);
-    if (currentLeaderEpoch >= 0) writer.presentInt(4, currentLeaderEpoch);
+    writer.begin(ProduceRequestField.partitions);
+    writer.string(ProducePartitionField.topic, topic);
+    writer.string(ProducePartitionField.topicId, topicId);
+    writer.int(ProducePartitionField.partition, partition);
+    if (currentLeaderEpoch >= 0)
+      writer.presentInt(ProducePartitionField.currentLeaderEpoch, currentLeaderEpoch);
     writer.bytesOf(
-      5,
+      ProducePartitionField.batches,
       batches,
       batches.reduce((sum, { length }) => sum + length, 0),
     );
-    writer.bool(7, canSplit);
+    writer.bool(ProducePartitionField.canSplit, canSplit);
     writer.end();
   }
-  writer.string(4, transactionalId);
-  writer.string(6, queue);
+  writer.string(ProduceRequestField.transactionalId, transactionalId);
+  writer.string(ProduceRequestField.queue, queue);
   writer.end();
-  writer.string(3, traceParent);
+  writer.string(ProduceStreamRequestField.traceparent, traceParent);
   return new ProduceStreamMessage(writer.finish(), onCopied);
 }

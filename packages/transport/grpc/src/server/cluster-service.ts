@@ -3,6 +3,7 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import type { GetMetadataResponse, TopicMetadata, WatchMetadataResponse } from '@tidemark/messages';
 import { clusterService } from '../definitions.ts';
+import { WatchMetadataResponseField } from '../generated/wire-numbers.ts';
 import { MessageWriter } from '../protobuf-wire.ts';
 import { acceptingEncoded } from '../service-codecs.ts';
 import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
@@ -28,8 +29,8 @@ function encodeMetadata({ topics = [], ...others }: GetMetadataResponse): Buffer
 
 function encodeWatchResponse({ metadata, onlyChanges = false }: WatchMetadataResponse): Buffer {
   const writer = new MessageWriter();
-  writer.presentBytes(1, encodeMetadata(metadata ?? {}));
-  writer.bool(2, onlyChanges);
+  writer.presentBytes(WatchMetadataResponseField.metadata, encodeMetadata(metadata ?? {}));
+  writer.bool(WatchMetadataResponseField.onlyChanges, onlyChanges);
   return writer.finish().toBuffer();
 }
 

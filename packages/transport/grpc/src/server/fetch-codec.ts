@@ -3,29 +3,36 @@
 
 import type { FetchPartitionResponse } from '@tidemark/messages';
 import { writeError, writeLeaderHint } from './produce-codec.ts';
+import {
+  AbortedTransactionField,
+  FetchPartitionResultField,
+  FetchStreamResponseField,
+} from '../generated/wire-numbers.ts';
 import { MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 
 function writeResult(writer: MessageWriter, result: FetchPartitionResponse): void {
-  writer.begin(1);
-  writer.string(1, result.topic);
-  writer.string(2, result.topicId);
-  writer.int(3, result.partition);
-  if (result.error !== undefined) writeError(writer, 4, result.error);
-  writer.int(5, result.highWatermark);
-  writer.int(6, result.lastStableOffset);
-  writer.int(7, result.logStartOffset);
-  writer.int(8, result.leaderEpoch);
-  if (result.sizeBytes > 0) writer.bytesOf(9, result.parts, result.sizeBytes);
-  if (result.currentLeader !== undefined) writeLeaderHint(writer, 11, result.currentLeader);
-  writer.int(12, result.positionId);
+  writer.begin(FetchStreamResponseField.results);
+  writer.string(FetchPartitionResultField.topic, result.topic);
+  writer.string(FetchPartitionResultField.topicId, result.topicId);
+  writer.int(FetchPartitionResultField.partition, result.partition);
+  if (result.error !== undefined) writeError(writer, FetchPartitionResultField.error, result.error);
+  writer.int(FetchPartitionResultField.highWatermark, result.highWatermark);
+  writer.int(FetchPartitionResultField.lastStableOffset, result.lastStableOffset);
+  writer.int(FetchPartitionResultField.logStartOffset, result.logStartOffset);
+  writer.int(FetchPartitionResultField.leaderEpoch, result.leaderEpoch);
+  if (result.sizeBytes > 0) writer.bytesOf(FetchPartitionResultField.batches, result.parts, result.sizeBytes);
+  if (result.currentLeader !== undefined)
+    writeLeaderHint(writer, FetchPartitionResultField.currentLeader, result.currentLeader);
+  writer.int(FetchPartitionResultField.positionId, result.positionId);
   for (const { producerId, firstOffset } of result.abortedTransactions) {
-    writer.begin(13);
-    writer.int(1, producerId);
-    writer.int(2, firstOffset);
+    writer.begin(FetchPartitionResultField.abortedTransactions);
+    writer.int(AbortedTransactionField.producerId, producerId);
+    writer.int(AbortedTransactionField.firstOffset, firstOffset);
     writer.end();
   }
-  if (result.filtered === true) writer.int(14, 1);
-  if (result.preferredReadReplica !== undefined) writer.presentInt(16, result.preferredReadReplica);
+  if (result.filtered === true) writer.int(FetchPartitionResultField.filtered, 1);
+  if (result.preferredReadReplica !== undefined)
+    writer.presentInt(FetchPartitionResultField.preferredReadReplica, result.preferredReadReplica);
   writer.end();
 }
 

@@ -11,6 +11,12 @@ import type {
 } from '@tidemark/messages';
 import { ProduceStreamMessage } from '../client/produce-request.ts';
 import { logService } from '../definitions.ts';
+import {
+  ForwardProduceRequestField,
+  ForwardProduceResponseField,
+  ForwardedBatchField,
+  ForwardedResultField,
+} from '../generated/wire-numbers.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
 import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 import { ACKS, readAcks, writeError } from './produce-codec.ts';
@@ -21,19 +27,20 @@ const EMPTY = Buffer.alloc(0);
 function encodeRequest({ batches }: ForwardProduceRequestOutput): GatheredMessage {
   const writer = new MessageWriter();
   for (const batch of batches) {
-    writer.begin(1);
-    writer.int(1, batch.correlationId);
-    writer.string(2, batch.principal);
-    writer.string(3, batch.host);
-    writer.string(4, batch.clientId);
-    writer.string(5, batch.traceparent);
-    writer.int(6, ACKS.indexOf(batch.acks));
-    writer.string(7, batch.topicId);
-    writer.int(8, batch.partition);
-    writer.int(9, batch.leaderEpoch);
-    writer.presentBytes(10, batch.batch);
-    if (batch.resendAgeMs !== undefined) writer.presentInt(11, batch.resendAgeMs);
-    writer.string(12, batch.transactionalId);
+    writer.begin(ForwardProduceRequestField.batches);
+    writer.int(ForwardedBatchField.correlationId, batch.correlationId);
+    writer.string(ForwardedBatchField.principal, batch.principal);
+    writer.string(ForwardedBatchField.host, batch.host);
+    writer.string(ForwardedBatchField.clientId, batch.clientId);
+    writer.string(ForwardedBatchField.traceparent, batch.traceparent);
+    writer.int(ForwardedBatchField.acks, ACKS.indexOf(batch.acks));
+    writer.string(ForwardedBatchField.topicId, batch.topicId);
+    writer.int(ForwardedBatchField.partition, batch.partition);
+    writer.int(ForwardedBatchField.leaderEpoch, batch.leaderEpoch);
+    writer.presentBytes(ForwardedBatchField.batch, batch.batch);
+    if (batch.resendAgeMs !== undefined)
+      writer.presentInt(ForwardedBatchField.resendAgeMs, batch.resendAgeMs);
+    writer.string(ForwardedBatchField.transactionalId, batch.transactionalId);
     writer.end();
   }
   return writer.finish();
@@ -54,18 +61,18 @@ function readBatch(reader: MessageReader): ForwardedBatchOutput {
     transactionalId: '',
   };
   while (reader.next()) {
-    if (reader.field === 1) batch.correlationId = reader.int();
-    else if (reader.field === 2) batch.principal = reader.string();
-    else if (reader.field === 3) batch.host = reader.string();
-    else if (reader.field === 4) batch.clientId = reader.string();
-    else if (reader.field === 5) batch.traceparent = reader.string();
-    else if (reader.field === 6) batch.acks = readAcks(reader);
-    else if (reader.field === 7) batch.topicId = reader.string();
-    else if (reader.field === 8) batch.partition = reader.int32();
-    else if (reader.field === 9) batch.leaderEpoch = reader.int32();
-    else if (reader.field === 10) batch.batch = reader.bytes();
-    else if (reader.field === 11) batch.resendAgeMs = reader.int();
-    else if (reader.field === 12) batch.transactionalId = reader.string();
+    if (reader.field === ForwardedBatchField.correlationId) batch.correlationId = reader.int();
+    else if (reader.field === ForwardedBatchField.principal) batch.principal = reader.string();
+    else if (reader.field === ForwardedBatchField.host) batch.host = reader.string();
+    else if (reader.field === ForwardedBatchField.clientId) batch.clientId = reader.string();
+    else if (reader.field === ForwardedBatchField.traceparent) batch.traceparent = reader.string();
+    else if (reader.field === ForwardedBatchField.acks) batch.acks = readAcks(reader);
+    else if (reader.field === ForwardedBatchField.topicId) batch.topicId = reader.string();
+    else if (reader.field === ForwardedBatchField.partition) batch.partition = reader.int32();
+    else if (reader.field === ForwardedBatchField.leaderEpoch) batch.leaderEpoch = reader.int32();
+    else if (reader.field === ForwardedBatchField.batch) batch.batch = reader.bytes();
+    else if (reader.field === ForwardedBatchField.resendAgeMs) batch.resendAgeMs = reader.int();
+    else if (reader.field === ForwardedBatchField.transactionalId) batch.transactionalId = reader.string();
     else reader.skip();
   }
   return batch;
@@ -76,7 +83,7 @@ function decodeRequest(bytes: Buffer): ForwardProduceRequestOutput {
   const batches: ForwardedBatchOutput[] = [];
   for (const reader = new MessageReader(bytes); reader.next();) {
     entries.add();
-    if (reader.field === 1) batches.push(readBatch(reader.nested()));
+    if (reader.field === ForwardProduceRequestField.batches) batches.push(readBatch(reader.nested()));
     else reader.skip();
   }
   return { batches };
@@ -85,15 +92,15 @@ function decodeRequest(bytes: Buffer): ForwardProduceRequestOutput {
 function encodeResponse({ results = [] }: ForwardProduceResponse): Buffer {
   const writer = new MessageWriter();
   for (const result of results) {
-    writer.begin(1);
-    writer.int(1, result.correlationId ?? 0);
-    writer.int(2, result.throttleMs ?? 0);
-    if (result.error != null) writeError(writer, 3, result.error as ResponseError);
-    writer.int(4, result.baseOffset ?? 0);
-    writer.bool(5, result.duplicate ?? false);
-    writer.packedInts(6, result.droppedRecords ?? []);
-    writer.int(7, result.storedRecords ?? 0);
-    writer.int(8, result.acceptableRecords ?? 0);
+    writer.begin(ForwardProduceResponseField.results);
+    writer.int(ForwardedResultField.correlationId, result.correlationId ?? 0);
+    writer.int(ForwardedResultField.throttleMs, result.throttleMs ?? 0);
+    if (result.error != null) writeError(writer, ForwardedResultField.error, result.error as ResponseError);
+    writer.int(ForwardedResultField.baseOffset, result.baseOffset ?? 0);
+    writer.bool(ForwardedResultField.duplicate, result.duplicate ?? false);
+    writer.packedInts(ForwardedResultField.droppedRecords, result.droppedRecords ?? []);
+    writer.int(ForwardedResultField.storedRecords, result.storedRecords ?? 0);
+    writer.int(ForwardedResultField.acceptableRecords, result.acceptableRecords ?? 0);
     writer.end();
   }
   return writer.finish().toBuffer();
@@ -105,11 +112,12 @@ function encodeResponse({ results = [] }: ForwardProduceResponse): Buffer {
 function decodeResponse(bytes: Buffer): ForwardProduceResponse {
   const results: ForwardedResult[] = [];
   for (const list = new MessageReader(bytes); list.next();) {
-    if (list.field !== 1) return logService.ForwardProduce.responseDeserialize(bytes);
+    if (list.field !== ForwardProduceResponseField.results)
+      return logService.ForwardProduce.responseDeserialize(bytes);
     const result = { correlationId: 0, baseOffset: 0 };
     for (const reader = list.nested(); reader.next();) {
-      if (reader.field === 1) result.correlationId = reader.int();
-      else if (reader.field === 4) result.baseOffset = reader.int();
+      if (reader.field === ForwardedResultField.correlationId) result.correlationId = reader.int();
+      else if (reader.field === ForwardedResultField.baseOffset) result.baseOffset = reader.int();
       else return logService.ForwardProduce.responseDeserialize(bytes);
     }
     results.push(result);

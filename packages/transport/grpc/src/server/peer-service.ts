@@ -8,6 +8,12 @@ import type {
   ForwardedCallOutput,
   ForwardedOutcomeOutput,
 } from '@tidemark/messages';
+import {
+  ForwardCallsRequestField,
+  ForwardCallsResponseField,
+  ForwardedCallField,
+  ForwardedOutcomeField,
+} from '../generated/wire-numbers.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
 import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 
@@ -16,15 +22,15 @@ const EMPTY = Buffer.alloc(0);
 function encodeRequest({ calls }: ForwardCallsRequestOutput): GatheredMessage {
   const writer = new MessageWriter();
   for (const call of calls) {
-    writer.begin(1);
-    writer.int(1, call.id);
-    writer.bool(2, call.cancel);
-    writer.string(3, call.path);
-    writer.string(4, call.principal);
-    writer.string(5, call.host);
-    writer.string(6, call.clientId);
-    writer.int(7, call.timeoutMs);
-    writer.compactBytes(8, call.request);
+    writer.begin(ForwardCallsRequestField.calls);
+    writer.int(ForwardedCallField.id, call.id);
+    writer.bool(ForwardedCallField.cancel, call.cancel);
+    writer.string(ForwardedCallField.path, call.path);
+    writer.string(ForwardedCallField.principal, call.principal);
+    writer.string(ForwardedCallField.host, call.host);
+    writer.string(ForwardedCallField.clientId, call.clientId);
+    writer.int(ForwardedCallField.timeoutMs, call.timeoutMs);
+    writer.compactBytes(ForwardedCallField.request, call.request);
     writer.end();
   }
   return writer.finish();
@@ -45,14 +51,14 @@ export const emptyForwardedCall = (id: number, cancel: boolean): ForwardedCallOu
 function readCall(reader: MessageReader): ForwardedCallOutput {
   const call = emptyForwardedCall(0, false);
   while (reader.next()) {
-    if (reader.field === 1) call.id = reader.int();
-    else if (reader.field === 2) call.cancel = reader.int() !== 0;
-    else if (reader.field === 3) call.path = reader.string();
-    else if (reader.field === 4) call.principal = reader.string();
-    else if (reader.field === 5) call.host = reader.string();
-    else if (reader.field === 6) call.clientId = reader.string();
-    else if (reader.field === 7) call.timeoutMs = reader.int();
-    else if (reader.field === 8) call.request = reader.bytes();
+    if (reader.field === ForwardedCallField.id) call.id = reader.int();
+    else if (reader.field === ForwardedCallField.cancel) call.cancel = reader.int() !== 0;
+    else if (reader.field === ForwardedCallField.path) call.path = reader.string();
+    else if (reader.field === ForwardedCallField.principal) call.principal = reader.string();
+    else if (reader.field === ForwardedCallField.host) call.host = reader.string();
+    else if (reader.field === ForwardedCallField.clientId) call.clientId = reader.string();
+    else if (reader.field === ForwardedCallField.timeoutMs) call.timeoutMs = reader.int();
+    else if (reader.field === ForwardedCallField.request) call.request = reader.bytes();
     else reader.skip();
   }
   return call;
@@ -61,11 +67,11 @@ function readCall(reader: MessageReader): ForwardedCallOutput {
 function encodeResponse({ outcomes }: ForwardCallsResponseOutput): GatheredMessage {
   const writer = new MessageWriter();
   for (const outcome of outcomes) {
-    writer.begin(1);
-    writer.int(1, outcome.id);
-    writer.int(2, outcome.errorCode);
-    writer.string(3, outcome.errorMessage);
-    writer.compactBytes(4, outcome.response);
+    writer.begin(ForwardCallsResponseField.outcomes);
+    writer.int(ForwardedOutcomeField.id, outcome.id);
+    writer.int(ForwardedOutcomeField.errorCode, outcome.errorCode);
+    writer.string(ForwardedOutcomeField.errorMessage, outcome.errorMessage);
+    writer.compactBytes(ForwardedOutcomeField.response, outcome.response);
     writer.end();
   }
   return writer.finish();
@@ -74,19 +80,19 @@ function encodeResponse({ outcomes }: ForwardCallsResponseOutput): GatheredMessa
 function readOutcome(reader: MessageReader): ForwardedOutcomeOutput {
   const outcome: ForwardedOutcomeOutput = { id: 0, errorCode: 0, errorMessage: '', response: EMPTY };
   while (reader.next()) {
-    if (reader.field === 1) outcome.id = reader.int();
-    else if (reader.field === 2) outcome.errorCode = reader.int32();
-    else if (reader.field === 3) outcome.errorMessage = reader.string();
-    else if (reader.field === 4) outcome.response = reader.bytes();
+    if (reader.field === ForwardedOutcomeField.id) outcome.id = reader.int();
+    else if (reader.field === ForwardedOutcomeField.errorCode) outcome.errorCode = reader.int32();
+    else if (reader.field === ForwardedOutcomeField.errorMessage) outcome.errorMessage = reader.string();
+    else if (reader.field === ForwardedOutcomeField.response) outcome.response = reader.bytes();
     else reader.skip();
   }
   return outcome;
 }
 
-function readList<Entry>(bytes: Buffer, read: (reader: MessageReader) => Entry): Entry[] {
+function readList<Entry>(bytes: Buffer, field: number, read: (reader: MessageReader) => Entry): Entry[] {
   const entries: Entry[] = [];
   for (const reader = new MessageReader(bytes); reader.next();) {
-    if (reader.field === 1) entries.push(read(reader.nested()));
+    if (reader.field === field) entries.push(read(reader.nested()));
     else reader.skip();
   }
   return entries;
@@ -97,9 +103,11 @@ const method = (name: string): MethodDefinition<ForwardCallsRequestOutput, Forwa
   requestStream: true,
   responseStream: true,
   requestSerialize: asSerializer(encodeRequest),
-  requestDeserialize: (bytes) => ({ calls: readList(bytes, readCall) }),
+  requestDeserialize: (bytes) => ({ calls: readList(bytes, ForwardCallsRequestField.calls, readCall) }),
   responseSerialize: asSerializer(encodeResponse),
-  responseDeserialize: (bytes) => ({ outcomes: readList(bytes, readOutcome) }),
+  responseDeserialize: (bytes) => ({
+    outcomes: readList(bytes, ForwardCallsResponseField.outcomes, readOutcome),
+  }),
 });
 
 /** The decoded requests and responses are views of their message. */

@@ -13,6 +13,18 @@ import type {
   ProduceStreamRequestOutput,
   ResponseError,
 } from '@tidemark/messages';
+import {
+  ErrorDetailField,
+  HeaderField,
+  LeaderHintField,
+  OriginalRecordField,
+  ProducePartitionField,
+  ProducePartitionResultField,
+  ProduceRequestField,
+  ProduceResponseField,
+  ProduceStreamRequestField,
+  ProduceStreamResponseField,
+} from '../generated/wire-numbers.ts';
 import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 import { checkPartitionCount } from './produce-limits.ts';
 
@@ -30,8 +42,8 @@ export function readAcks(reader: MessageReader): AcksOutput {
 export function readHeader(reader: MessageReader): HeaderOutput {
   const header: HeaderOutput = { key: '' };
   while (reader.next()) {
-    if (reader.field === 1) header.key = reader.string();
-    else if (reader.field === 2) {
+    if (reader.field === HeaderField.key) header.key = reader.string();
+    else if (reader.field === HeaderField.value) {
       header.value = reader.bytes();
       header._value = 'value';
     } else reader.skip();
@@ -48,23 +60,23 @@ function readPartition(reader: MessageReader): ProducePartitionOutput {
   };
   while (reader.next()) {
     switch (reader.field) {
-      case 1:
+      case ProducePartitionField.topic:
         partition.topic = reader.string();
         break;
-      case 2:
+      case ProducePartitionField.topicId:
         partition.topicId = reader.string();
         break;
-      case 3:
+      case ProducePartitionField.partition:
         partition.partition = reader.int32();
         break;
-      case 4:
+      case ProducePartitionField.currentLeaderEpoch:
         partition.currentLeaderEpoch = reader.int32();
         partition._currentLeaderEpoch = 'currentLeaderEpoch';
         break;
-      case 5:
+      case ProducePartitionField.batches:
         partition.batches = reader.bytes();
         break;
-      case 7:
+      case ProducePartitionField.canSplit:
         partition.canSplit = reader.int32() !== 0;
         partition._canSplit = 'canSplit';
         break;
@@ -84,12 +96,14 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
     partitionsAdded: false,
   };
   while (reader.next()) {
-    if (reader.field === 1) request.acks = readAcks(reader);
-    else if (reader.field === 2) request.timeoutMs = reader.int32();
-    else if (reader.field === 3) checkPartitionCount(request.partitions.push(readPartition(reader.nested())));
-    else if (reader.field === 4) request.transactionalId = reader.string();
-    else if (reader.field === 5) request.partitionsAdded = reader.int32() !== 0;
-    else if (reader.field === 6) {
+    if (reader.field === ProduceRequestField.acks) request.acks = readAcks(reader);
+    else if (reader.field === ProduceRequestField.timeoutMs) request.timeoutMs = reader.int32();
+    else if (reader.field === ProduceRequestField.partitions)
+      checkPartitionCount(request.partitions.push(readPartition(reader.nested())));
+    else if (reader.field === ProduceRequestField.transactionalId) request.transactionalId = reader.string();
+    else if (reader.field === ProduceRequestField.partitionsAdded)
+      request.partitionsAdded = reader.int32() !== 0;
+    else if (reader.field === ProduceRequestField.queue) {
       request.queue = reader.string();
       request._queue = 'queue';
     } else reader.skip();
@@ -101,65 +115,71 @@ export function decodeProduceStreamRequest(bytes: Buffer): ProduceStreamRequestO
   const decoded: ProduceStreamRequestOutput = { correlationId: 0, request: null, traceparent: '' };
   const reader = new MessageReader(bytes);
   while (reader.next()) {
-    if (reader.field === 1) decoded.correlationId = reader.int();
-    else if (reader.field === 2) decoded.request = readRequest(reader.nested());
-    else if (reader.field === 3) decoded.traceparent = reader.string();
+    if (reader.field === ProduceStreamRequestField.correlationId) decoded.correlationId = reader.int();
+    else if (reader.field === ProduceStreamRequestField.request)
+      decoded.request = readRequest(reader.nested());
+    else if (reader.field === ProduceStreamRequestField.traceparent) decoded.traceparent = reader.string();
     else reader.skip();
   }
   return decoded;
 }
 
+/** Also writes an `ItemError`, which has the same fields. */
 export function writeError(writer: MessageWriter, field: number, error: ResponseError): void {
   writer.begin(field);
-  writer.int(1, error.code);
-  writer.string(2, error.name);
-  writer.string(3, error.message);
-  writer.bool(4, error.retriable);
+  writer.int(ErrorDetailField.code, error.code);
+  writer.string(ErrorDetailField.name, error.name);
+  writer.string(ErrorDetailField.message, error.message);
+  writer.bool(ErrorDetailField.retriable, error.retriable);
   writer.end();
 }
 
 export function writeLeaderHint(writer: MessageWriter, field: number, hint: LeaderHintData): void {
   writer.begin(field);
-  writer.int(1, hint.leaderId);
-  writer.int(2, hint.leaderEpoch);
+  writer.int(LeaderHintField.leaderId, hint.leaderId);
+  writer.int(LeaderHintField.leaderEpoch, hint.leaderEpoch);
   writer.end();
 }
 
 function writeProduceResponse(writer: MessageWriter, response: ProduceResponseData): void {
   for (const result of response.results) {
-    writer.begin(1);
-    writer.string(1, result.topic);
-    writer.string(2, result.topicId);
-    writer.int(3, result.partition);
-    if (result.error !== undefined) writeError(writer, 4, result.error);
-    writer.int(5, result.baseOffset);
-    writer.int(6, result.logAppendTimeMs);
-    writer.int(7, result.logStartOffset);
-    writer.int(8, result.leaderEpoch);
-    writer.packedInts(9, result.inSyncReplicas);
-    writer.bool(10, result.onDisk);
-    writer.bool(11, result.duplicate);
-    if (result.currentLeader !== undefined) writeLeaderHint(writer, 12, result.currentLeader);
-    if (result.duplicateJobs !== undefined) writer.packedInts(13, result.duplicateJobs);
-    if (result.replacingJobs !== undefined) writer.packedInts(20, result.replacingJobs);
-    if (result.invalidRecords !== undefined) writer.packedInts(14, result.invalidRecords);
-    writer.int(15, result.fittingRecords ?? 0);
+    writer.begin(ProduceResponseField.results);
+    writer.string(ProducePartitionResultField.topic, result.topic);
+    writer.string(ProducePartitionResultField.topicId, result.topicId);
+    writer.int(ProducePartitionResultField.partition, result.partition);
+    if (result.error !== undefined) writeError(writer, ProducePartitionResultField.error, result.error);
+    writer.int(ProducePartitionResultField.baseOffset, result.baseOffset);
+    writer.int(ProducePartitionResultField.logAppendTimeMs, result.logAppendTimeMs);
+    writer.int(ProducePartitionResultField.logStartOffset, result.logStartOffset);
+    writer.int(ProducePartitionResultField.leaderEpoch, result.leaderEpoch);
+    writer.packedInts(ProducePartitionResultField.inSyncReplicas, result.inSyncReplicas);
+    writer.bool(ProducePartitionResultField.onDisk, result.onDisk);
+    writer.bool(ProducePartitionResultField.duplicate, result.duplicate);
+    if (result.currentLeader !== undefined)
+      writeLeaderHint(writer, ProducePartitionResultField.currentLeader, result.currentLeader);
+    if (result.duplicateJobs !== undefined)
+      writer.packedInts(ProducePartitionResultField.duplicateJobs, result.duplicateJobs);
+    if (result.replacingJobs !== undefined)
+      writer.packedInts(ProducePartitionResultField.replacingJobs, result.replacingJobs);
+    if (result.invalidRecords !== undefined)
+      writer.packedInts(ProducePartitionResultField.invalidRecords, result.invalidRecords);
+    writer.int(ProducePartitionResultField.fittingRecords, result.fittingRecords ?? 0);
     for (const { index, offset, leaderEpoch } of result.originals ?? []) {
-      writer.begin(21);
-      writer.int(1, index);
-      writer.int(2, offset);
-      writer.int(3, leaderEpoch);
+      writer.begin(ProducePartitionResultField.originals);
+      writer.int(OriginalRecordField.index, index);
+      writer.int(OriginalRecordField.offset, offset);
+      writer.int(OriginalRecordField.leaderEpoch, leaderEpoch);
       writer.end();
     }
     writer.end();
   }
-  writer.int(2, response.throttleMs);
+  writer.int(ProduceResponseField.throttleMs, response.throttleMs);
 }
 
 export function encodeProduceStreamResponse(response: ProduceStreamResponseData): GatheredMessage {
   const writer = new MessageWriter();
-  writer.int(1, response.correlationId);
-  writer.begin(2);
+  writer.int(ProduceStreamResponseField.correlationId, response.correlationId);
+  writer.begin(ProduceStreamResponseField.response);
   writeProduceResponse(writer, response.response);
   writer.end();
   return writer.finish();

@@ -5,6 +5,7 @@ import type { ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
 import type { AddJobsRequestOutput } from '@tidemark/messages';
 import { queueService } from '../definitions.ts';
+import { AddJobsRequestField, NewJobField } from '../generated/wire-numbers.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits, type DecodeLimits, type RecordMethod } from './decode-limits.ts';
 import { MAX_PRODUCE_ENTRIES } from './produce-limits.ts';
@@ -14,9 +15,6 @@ const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 /** A request with one job cannot be divided. This is the largest job that the client library adds. */
 const MAX_SINGLE_JOB_BYTES = 8 * 1024 * 1024;
 const MAX_JOBS = 10_000;
-/** The numbers of the fields `AddJobsRequest.jobs` and `NewJob.headers`. */
-const JOBS_FIELD = 2;
-const HEADERS_FIELD = 5;
 
 export function decodeAddJobsRequest(bytes: Buffer): AddJobsRequestOutput {
   checkAddJobsRequest(bytes);
@@ -32,14 +30,14 @@ function checkAddJobsRequest(bytes: Buffer): void {
   let headers = 0;
   const request = new MessageReader(bytes);
   while (request.next()) {
-    if (request.field !== JOBS_FIELD) {
+    if (request.field !== AddJobsRequestField.jobs) {
       request.skip();
       continue;
     }
     jobs += 1;
     const job = request.nested();
     while (job.next()) {
-      if (job.field === HEADERS_FIELD) headers += 1;
+      if (job.field === NewJobField.headers) headers += 1;
       job.skip();
     }
   }

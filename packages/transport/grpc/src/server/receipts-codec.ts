@@ -9,23 +9,30 @@ import type {
   ResponseError,
 } from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
+import {
+  CommitTransactionResponseField,
+  ProduceRecordStreamResponseField,
+  ProduceRecordsResponseField,
+  RecordReceiptField,
+  WriteResultField,
+} from '../generated/wire-numbers.ts';
 import { MessageWriter } from '../protobuf-wire.ts';
 import { writeError } from './produce-codec.ts';
 
-function writeReceipts(writer: MessageWriter, receipts: readonly RecordReceipt[] = [], field = 1): void {
+function writeReceipts(writer: MessageWriter, field: number, receipts: readonly RecordReceipt[] = []): void {
   for (const { error, partition = 0, offset = 0, duplicate = false } of receipts) {
     writer.begin(field);
-    if (error != null) writeError(writer, 1, error as ResponseError);
-    writer.int(2, partition);
-    writer.int(3, offset);
-    writer.bool(4, duplicate);
+    if (error != null) writeError(writer, RecordReceiptField.error, error as ResponseError);
+    writer.int(RecordReceiptField.partition, partition);
+    writer.int(RecordReceiptField.offset, offset);
+    writer.bool(RecordReceiptField.duplicate, duplicate);
     writer.end();
   }
 }
 
 export function encodeProduceRecordsResponse({ receipts }: ProduceRecordsResponse): Buffer {
   const writer = new MessageWriter();
-  writeReceipts(writer, receipts);
+  writeReceipts(writer, ProduceRecordsResponseField.receipts, receipts);
   return writer.finish().toBuffer();
 }
 
@@ -34,8 +41,8 @@ export function encodeCommitTransactionResponse({
   receipts,
 }: CommitTransactionResponse): Buffer {
   const writer = new MessageWriter();
-  writer.bool(1, duplicate);
-  writeReceipts(writer, receipts, 2);
+  writer.bool(CommitTransactionResponseField.duplicate, duplicate);
+  writeReceipts(writer, CommitTransactionResponseField.receipts, receipts);
   return writer.finish().toBuffer();
 }
 
@@ -43,9 +50,9 @@ export function encodeProduceRecordStreamResponse(response: ProduceRecordStreamR
   const { result } = response;
   if (result == null) return recordService.ProduceRecordStream.responseSerialize(response);
   const writer = new MessageWriter();
-  writer.begin(2);
-  writeReceipts(writer, result.receipts);
-  if (result.resumeToken !== undefined) writer.compactBytes(2, result.resumeToken);
+  writer.begin(ProduceRecordStreamResponseField.result);
+  writeReceipts(writer, WriteResultField.receipts, result.receipts);
+  if (result.resumeToken !== undefined) writer.compactBytes(WriteResultField.resumeToken, result.resumeToken);
   writer.end();
   return writer.finish().toBuffer();
 }

@@ -2,6 +2,13 @@
 
 import type { MethodDefinition } from '@grpc/grpc-js';
 import { releaseBytes, type BufferPool } from '@tidemark/core';
+import {
+  ConsumeRecordsResponseField,
+  HeaderField,
+  ReadRecordsResponseField,
+  ReceivedRecordField,
+  ReceivedRecordsField,
+} from '../generated/wire-numbers.ts';
 import { FRAME_PREFIX_BYTES, FramedMessage } from '../message-frame.ts';
 import {
   MessageWriter,
@@ -55,11 +62,8 @@ export interface EncodedResponse {
   readonly encoded?: FramedMessage;
 }
 
-/** Field number of `records` in the responses of both ReadRecords and ConsumeRecords. */
-const RECORDS_FIELD = 2;
-const RESUME_TOKEN_FIELD = 7;
-/** Field number of `ReceivedRecords.delivery_id`. */
-const DELIVERY_ID_FIELD = 2;
+/** The type requires that the responses of ReadRecords and ConsumeRecords have the same number. */
+const RECORDS_FIELD: typeof ConsumeRecordsResponseField.records = ReadRecordsResponseField.records;
 /**
  * Upper bounds for the encoding overhead of a record and of a header: numeric fields, the delivery ID, and
  * all protobuf tags and lengths.
@@ -113,8 +117,8 @@ export class ReceivedRecordsWriter {
   /** Sets the partition of the following records. */
   usePartition({ topic, partition }: { readonly topic: string; readonly partition: number }): void {
     const writer = new MessageWriter();
-    writer.string(2, topic);
-    writer.int(3, partition);
+    writer.string(ReceivedRecordField.topic, topic);
+    writer.int(ReceivedRecordField.partition, partition);
     writer.finish().copy((this.#location = new Uint8Array(writer.sizeBytes)));
   }
 
@@ -124,13 +128,13 @@ export class ReceivedRecordsWriter {
     let restBytes = fieldBytes(keyLength) + fieldBytes(valueLength);
     for (const header of headers) restBytes += fieldBytes(headerBytes(header));
     this.#begin(id, record, restBytes + attemptsBytes(attempts));
-    if (keyLength >= 0) this.#writeContent(6, source, record.keyAt, keyLength);
-    if (valueLength >= 0) this.#writeContent(7, source, record.valueAt, valueLength);
+    if (keyLength >= 0) this.#writeContent(ReceivedRecordField.key, source, record.keyAt, keyLength);
+    if (valueLength >= 0) this.#writeContent(ReceivedRecordField.value, source, record.valueAt, valueLength);
     for (const header of headers) {
       const key = Buffer.from(header.key);
-      this.#at = writeLength(this.#bytes, this.#at, 8, headerBytes(header));
-      this.#writeContent(1, key, 0, key.length);
-      if (header.value !== null) this.#writeContent(2, header.value, 0, header.value.length);
+      this.#at = writeLength(this.#bytes, this.#at, ReceivedRecordField.headers, headerBytes(header));
+      this.#writeContent(HeaderField.key, key, 0, key.length);
+      if (header.value !== null) this.#writeContent(HeaderField.value, header.value, 0, header.value.length);
     }
     if (attempts !== undefined) this.#writeAttempts(attempts);
   }
@@ -138,15 +142,15 @@ export class ReceivedRecordsWriter {
   /** Adds a record without its key, value and headers. */
   addOmitted(id: IdBytes, record: RecordSource, omittedBytes: number, attempts?: RecordAttempts): void {
     this.#begin(id, record, 1 + varintBytes(omittedBytes) + attemptsBytes(attempts));
-    this.#at = writeInt(this.#bytes, this.#at, 9, omittedBytes);
+    this.#at = writeInt(this.#bytes, this.#at, ReceivedRecordField.omittedBytes, omittedBytes);
     if (attempts !== undefined) this.#writeAttempts(attempts);
   }
 
   /** The caller must release the result's `frame`. */
   finish({ deliveryId, resumeToken }: Trailer): FramedMessage {
-    if (deliveryId !== undefined) this.#writeTrailer(DELIVERY_ID_FIELD, deliveryId);
+    if (deliveryId !== undefined) this.#writeTrailer(ReceivedRecordsField.deliveryId, deliveryId);
     const { sizeBytes } = this;
-    if (resumeToken !== undefined) this.#writeTrailer(RESUME_TOKEN_FIELD, resumeToken);
+    if (resumeToken !== undefined) this.#writeTrailer(ReadRecordsResponseField.resumeToken, resumeToken);
     const start = HEADROOM_BYTES - 1 - varintBytes(sizeBytes);
     writeLength(this.#bytes, start, RECORDS_FIELD, sizeBytes);
     // A small message must not occupy a large buffer while it waits for its client.
@@ -164,10 +168,14 @@ export class ReceivedRecordsWriter {
     const idBytes = id.length === 0 ? 0 : fieldBytes(id.length);
     const length = idBytes + location.length + 2 + varintBytes(offset) + varintBytes(timestampMs) + restBytes;
     const bytes = this.#reserve(fieldBytes(length));
-    let at = writeLength(bytes, this.#at, 1, length);
-    if (id.length > 0) at = writeRange(bytes, writeLength(bytes, at, 1, id.length), id.bytes, 0, id.length);
+    let at = writeLength(bytes, this.#at, ReceivedRecordsField.records, length);
+    if (id.length > 0) {
+      at = writeLength(bytes, at, ReceivedRecordField.deliveryId, id.length);
+      at = writeRange(bytes, at, id.bytes, 0, id.length);
+    }
     at = writeRange(bytes, at, location, 0, location.length);
-    this.#at = writeInt(bytes, writeInt(bytes, at, 4, offset), 5, timestampMs);
+    at = writeInt(bytes, at, ReceivedRecordField.offset, offset);
+    this.#at = writeInt(bytes, at, ReceivedRecordField.timestampMs, timestampMs);
     this.#count += 1;
   }
 
@@ -179,7 +187,8 @@ export class ReceivedRecordsWriter {
 
   #writeAttempts({ usedAttempts, isSuspect }: RecordAttempts): void {
     const bytes = this.#bytes;
-    this.#at = writeInt(bytes, writeInt(bytes, this.#at, 10, usedAttempts), 11, Number(isSuspect));
+    const at = writeInt(bytes, this.#at, ReceivedRecordField.usedAttempts, usedAttempts);
+    this.#at = writeInt(bytes, at, ReceivedRecordField.suspect, Number(isSuspect));
   }
 
   #writeTrailer(field: number, value: Uint8Array): void {

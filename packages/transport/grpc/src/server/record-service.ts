@@ -13,6 +13,15 @@ import type {
   TransactionSequenceOutput,
 } from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
+import {
+  CommitTransactionRequestField,
+  ConsumedRecordsField,
+  NewRecordField,
+  ProduceRecordStreamRequestField,
+  ProduceRecordsRequestField,
+  TopicRecordsField,
+  TransactionSequenceField,
+} from '../generated/wire-numbers.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { acceptingEncoded } from '../service-codecs.ts';
 import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
@@ -30,31 +39,31 @@ function readNewRecord(reader: MessageReader, entries: EntryCounter): NewRecordO
   const record: NewRecordOutput = { headers: [], id: '' };
   while (reader.next()) {
     switch (reader.field) {
-      case 1:
+      case NewRecordField.key:
         record.key = reader.bytes();
         record._key = 'key';
         break;
-      case 2:
+      case NewRecordField.value:
         record.value = reader.bytes();
         record._value = 'value';
         break;
-      case 3:
+      case NewRecordField.headers:
         entries.add();
         record.headers.push(readHeader(reader.nested()));
         break;
-      case 4:
+      case NewRecordField.timestampMs:
         record.timestampMs = reader.int();
         record._timestampMs = 'timestampMs';
         break;
-      case 5:
+      case NewRecordField.deliverAtMs:
         record.deliverAtMs = reader.int();
         record.schedule = 'deliverAtMs';
         break;
-      case 6:
+      case NewRecordField.delayMs:
         record.delayMs = reader.int();
         record.schedule = 'delayMs';
         break;
-      case 7:
+      case NewRecordField.id:
         record.id = reader.string();
         break;
       default:
@@ -66,11 +75,11 @@ function readNewRecord(reader: MessageReader, entries: EntryCounter): NewRecordO
 
 /** Reads a field that TopicRecords and ProduceRecordsRequest have in common, and skips any other. */
 function readWriteField(reader: MessageReader, write: TopicRecordsOutput, entries: EntryCounter): void {
-  if (reader.field === 1) write.topic = reader.string();
-  else if (reader.field === 2) {
+  if (reader.field === TopicRecordsField.topic) write.topic = reader.string();
+  else if (reader.field === TopicRecordsField.partition) {
     write.partition = reader.int32();
     write._partition = 'partition';
-  } else if (reader.field === 3) {
+  } else if (reader.field === TopicRecordsField.records) {
     entries.add();
     write.records.push(readNewRecord(reader.nested(), entries));
   } else reader.skip();
@@ -93,7 +102,7 @@ export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsReques
   const request: ProduceRecordsRequestOutput = { topic: '', records: [], acks: 'ACKS_UNSPECIFIED' };
   const reader = new MessageReader(bytes);
   while (reader.next()) {
-    if (reader.field === 4) request.acks = readAcks(reader);
+    if (reader.field === ProduceRecordsRequestField.acks) request.acks = readAcks(reader);
     else readWriteField(reader, request, entries);
   }
   return request;
@@ -104,13 +113,13 @@ function findWrite(bytes: Buffer): MessageReader | undefined {
   let write: MessageReader | undefined;
   let kinds = 0;
   for (const reader = new MessageReader(bytes); reader.next();) {
-    if (reader.field <= 3 && ++kinds > 1) {
+    if (reader.field <= ProduceRecordStreamRequestField.heartbeat && ++kinds > 1) {
       throw new TidemarkError(
         'INVALID_REQUEST',
         'a message must have only one of start, write and heartbeat',
       );
     }
-    if (reader.field === 2) write = reader.nested();
+    if (reader.field === ProduceRecordStreamRequestField.write) write = reader.nested();
     else reader.skip();
   }
   if (write === undefined) checkSize(bytes, MAX_CONTROL_REQUEST_BYTES);
@@ -133,8 +142,9 @@ function readConsumed(reader: MessageReader, entries: EntryCounter): ConsumedRec
   const consumed: ConsumedRecordsOutput = { resumeToken: Buffer.alloc(0), deliveryIds: [] };
   while (reader.next()) {
     entries.add();
-    if (reader.field === 1) consumed.resumeToken = Buffer.from(reader.bytes());
-    else if (reader.field === 2) consumed.deliveryIds.push(Buffer.from(reader.bytes()));
+    if (reader.field === ConsumedRecordsField.resumeToken) consumed.resumeToken = Buffer.from(reader.bytes());
+    else if (reader.field === ConsumedRecordsField.deliveryIds)
+      consumed.deliveryIds.push(Buffer.from(reader.bytes()));
     else reader.skip();
   }
   return consumed;
@@ -143,8 +153,8 @@ function readConsumed(reader: MessageReader, entries: EntryCounter): ConsumedRec
 function readSequence(reader: MessageReader): TransactionSequenceOutput {
   const sequence = { transactionalId: '', number: 0 };
   while (reader.next()) {
-    if (reader.field === 1) sequence.transactionalId = reader.string();
-    else if (reader.field === 2) sequence.number = reader.int();
+    if (reader.field === TransactionSequenceField.transactionalId) sequence.transactionalId = reader.string();
+    else if (reader.field === TransactionSequenceField.number) sequence.number = reader.int();
     else reader.skip();
   }
   return sequence;
@@ -155,9 +165,12 @@ function decodeCommitTransactionRequest(bytes: Buffer): CommitTransactionRequest
   const request: CommitTransactionRequestOutput = { writes: [] };
   for (const reader = new MessageReader(bytes); reader.next();) {
     entries.add();
-    if (reader.field === 1) request.writes.push(readTopicRecords(reader.nested(), entries));
-    else if (reader.field === 2) request.consumed = readConsumed(reader.nested(), entries);
-    else if (reader.field === 3) request.sequence = readSequence(reader.nested());
+    if (reader.field === CommitTransactionRequestField.writes)
+      request.writes.push(readTopicRecords(reader.nested(), entries));
+    else if (reader.field === CommitTransactionRequestField.consumed)
+      request.consumed = readConsumed(reader.nested(), entries);
+    else if (reader.field === CommitTransactionRequestField.sequence)
+      request.sequence = readSequence(reader.nested());
     else reader.skip();
   }
   return request;
