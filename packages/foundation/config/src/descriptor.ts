@@ -2,6 +2,7 @@
 // variables, flags, DescribeConfigs and docs/reference/configuration.md all use these specs. Names and
 // defaults are Kafka's unless stated otherwise.
 
+import { MAX_INT32 } from '@tidemark/core';
 import { NO_LIMIT } from './no-limit.ts';
 
 export type ConfigType = 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list' | 'enum' | 'password';
@@ -100,8 +101,6 @@ type Extra = Partial<
   >
 > & { readonly doc: string };
 type Bounds = Pick<ConfigSpec, 'min' | 'max' | 'unit' | 'noLimit' | 'anyNegative'>;
-
-const MAX_INT32 = 2 ** 31 - 1;
 
 /** The default scope is `both` if there is a topic override, otherwise `broker`. */
 function spec<T extends ConfigType, V extends string>(

@@ -31,7 +31,7 @@ export type ProducerEpoch = Brand<number, 'ProducerEpoch'>;
 /** Milliseconds since the Unix epoch; -1 means "none". */
 export type TimestampMs = number;
 
-const MAX_INT32 = 2 ** 31 - 1;
+export const MAX_INT32 = 2 ** 31 - 1;
 const MAX_INT16 = 2 ** 15 - 1;
 
 function checked(value: number, maximum: number, what: string): number {

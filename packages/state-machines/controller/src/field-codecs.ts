@@ -20,6 +20,7 @@ import {
 } from '@tidemark/codec';
 import {
   errorTable,
+  MAX_INT32,
   type BrokerEpoch,
   type BrokerId,
   type ErrorName,
@@ -28,7 +29,6 @@ import {
   type TopicId,
 } from '@tidemark/core';
 
-const MAX_INT32 = 2 ** 31 - 1;
 /** Limit of `signedVarint` in both directions. Larger than any int32. */
 const MAX_SIGNED = 2 ** 51;
 

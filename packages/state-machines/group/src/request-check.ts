@@ -1,14 +1,13 @@
 // Validates requests, so that nothing is accepted that cannot be stored in `__consumer_offsets`.
 
 import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
-import { encodeUtf8, failure, isTopicName, type Failure } from '@tidemark/core';
+import { encodeUtf8, failure, isTopicName, MAX_INT32, type Failure } from '@tidemark/core';
 import { STATIC_LEFT_EPOCH } from './consumer/consumer-group.ts';
 import { JOIN_EPOCH } from './consumer/consumer-request.ts';
 import { MAX_DECLINED_PARTITIONS } from './consumer/declined-partitions.ts';
 import type { ConsumerHeartbeatRequest, GroupRequest, JoinRequest, OffsetToCommit } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
 
-const MAX_INT32 = 2 ** 31 - 1;
 /**
  * -2 stands for the start of a partition and -1 for its end, as in ListOffsets. Kafka accepts both, and
  * kafkajs commits them to reset a group or after OFFSET_OUT_OF_RANGE. Other clients treat negative offsets as

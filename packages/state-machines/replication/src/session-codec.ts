@@ -18,6 +18,7 @@ import {
   errorTable,
   failure,
   isSparseView,
+  MAX_INT32,
   unreachable,
   type BrokerEpoch,
   type Failure,
@@ -41,7 +42,6 @@ import type {
 } from './session-message.ts';
 
 const VERSION = 3;
-const MAX_INT32 = 2 ** 31 - 1;
 const SMALL_MESSAGE_BYTES = 128;
 /** The usual size of a partition's response without its batches. */
 const SMALL_RESPONSE_BYTES = 40;

@@ -18,6 +18,7 @@ import {
   type Owner,
 } from '@tidemark/codec';
 import {
+  MAX_INT32,
   type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
@@ -90,7 +91,6 @@ export type ScheduleRecord =
       readonly lastMs?: TimestampMs | undefined;
     } & OfRecurring);
 
-const MAX_INT32 = 2 ** 31 - 1;
 const keyTypes = { producer: 0, progress: 1, record: 2, recurring: 3, occurrence: 4 } as const;
 /** Begins the key of a destination with an origin. The origin and the usual key follow. */
 const ORIGIN_PREFIX = 5;

@@ -4,6 +4,7 @@
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
   failure,
+  MAX_INT32,
   type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
@@ -30,7 +31,6 @@ export interface TransactionRecord {
 
 const KEY_VERSION = 0;
 const VALUE_VERSION = 1;
-const MAX_INT32 = 2 ** 31 - 1;
 
 const keyFormat = new StoredFormat(branded<TransactionalId>(string));
 

@@ -7,7 +7,7 @@
 // its first range, and then has the other ranges, each with a flag that says whether it names another topic.
 
 import { FieldReader, FieldWriter, flag, integer, MalformedRecord, uuid } from '@tidemark/codec';
-import { TidemarkError, type TopicId } from '@tidemark/core';
+import { MAX_INT32, TidemarkError, type TopicId } from '@tidemark/core';
 
 export interface RecordDelivery {
   readonly topicId: TopicId;
@@ -46,7 +46,6 @@ export const MAX_RANGE_BYTES = 56;
 
 const TOPIC_ID_BYTES = 16;
 const MIN_RANGE_BYTES = 7;
-const MAX_INT32 = 2 ** 31 - 1;
 const MAX_OFFSET = Number.MAX_SAFE_INTEGER - 1;
 const topicIdField = uuid<TopicId>();
 const epochField = integer(MAX_INT32, -1);

@@ -15,14 +15,15 @@ import {
   type FieldCodec,
   type CodecValue,
 } from '@tidemark/codec';
-import type {
-  LeaderEpoch,
-  Offset,
-  PartitionIndex,
-  ProducerId,
-  TimestampMs,
-  TopicId,
-  TopicIdPartition,
+import {
+  MAX_INT32,
+  type LeaderEpoch,
+  type Offset,
+  type PartitionIndex,
+  type ProducerId,
+  type TimestampMs,
+  type TopicId,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import type { ScheduleChangeRequester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
 
@@ -33,8 +34,6 @@ import type { ScheduleChangeRequester, ScheduledRecord, SourcePosition } from '@
 export interface ForwardedScheduledRecord extends Omit<ScheduledRecord, 'owner'> {
   readonly isDelay: boolean;
 }
-
-const MAX_INT32 = 2 ** 31 - 1;
 
 const destination = struct<TopicIdPartition>({
   topicId: uuid<TopicId>(),

@@ -9,6 +9,7 @@ import { flag, integer, struct, text } from '@tidemark/codec';
 import {
   coordinatorPartitionFor,
   failure,
+  MAX_INT32,
   TRANSACTIONS_TOPIC,
   type ErrorName,
   type Failure,
@@ -48,7 +49,6 @@ export interface AddPartitionsCall {
   readonly isAdded: boolean;
 }
 
-const MAX_INT32 = 2 ** 31 - 1;
 /**
  * Maximum number of calls that wait for coordinators. Each holds less than 1 KiB, apart from the batch that
  * waits for it.

@@ -10,6 +10,7 @@ import { integer, struct } from '@tidemark/codec';
 import {
   failure,
   isFailure,
+  MAX_INT32,
   OFFSETS_TOPIC,
   partitionName,
   TRANSACTIONS_TOPIC,
@@ -54,7 +55,6 @@ interface ReleaseRequest {
   readonly producerEpoch: ProducerEpoch;
 }
 
-const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 5_000;
 const RETRY: RetryPolicy = {
   ...fixedBackoff(20),

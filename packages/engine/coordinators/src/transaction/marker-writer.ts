@@ -7,6 +7,7 @@
 import { BACKOFF, retryUntilDone, type Sleeper } from '@tidemark/async';
 import { byteString, integer, struct, topicName, uuid, type FieldCodec } from '@tidemark/codec';
 import {
+  MAX_INT32,
   type Failure,
   isFailure,
   OFFSETS_TOPIC,
@@ -42,7 +43,6 @@ interface MarkerRequest extends TransactionPartition {
   readonly marker: TransactionMarker;
 }
 
-const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 10_000;
 /** A marker takes 50 to 200 µs, and a transaction can have thousands of partitions. */
 const MARKERS_PER_TURN = 64;

@@ -4,6 +4,7 @@
 import { flag, integer, listOf, optional, struct, uuid, type CodecValue } from '@tidemark/codec';
 import {
   isFailure,
+  MAX_INT32,
   type BrokerId,
   type Failure,
   type LeaderEpoch,
@@ -19,7 +20,6 @@ import type { PartitionAddress } from '../requests.ts';
 /** The most records in one request. */
 export const MAX_RECORD_CHECKS = 1_000;
 
-const MAX_INT32 = 2 ** 31 - 1;
 const recordCheck = struct({
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(MAX_INT32),

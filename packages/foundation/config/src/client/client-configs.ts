@@ -1,6 +1,7 @@
 // The settings of producers, consumers and the admin client, with Kafka's names and defaults. Broker
 // addresses are not a setting: clients take them in the `brokers` option.
 
+import { MAX_INT32 } from '@tidemark/core';
 import { configTable, type Config, type ConfigRule, type ConfigTable } from '../config.ts';
 import { boolean, int, list, long, oneOf, string } from '../descriptor.ts';
 import { validateOffsetReset } from '../group/offset-reset.ts';
@@ -14,7 +15,6 @@ import { otherClientSettingNames } from './other-client-setting-names.ts';
 
 const MIB = 1_048_576;
 const scope = 'client';
-const MAX_INT32 = 2 ** 31 - 1;
 
 const clientSpecs = {
   'client.id': string('', {

@@ -1,7 +1,7 @@
 // Settings of replication throttles, as in Kafka (KIP-73). Each broker has a rate for sending and one for
 // receiving. Topic settings select the replicas to which the rates apply.
 
-import type { BrokerId, PartitionIndex } from '@tidemark/core';
+import { MAX_INT32, type BrokerId, type PartitionIndex } from '@tidemark/core';
 import type { BrokerConfig } from '../broker/broker-configs.ts';
 import { list, type ConfigValue } from '../descriptor.ts';
 
@@ -27,7 +27,6 @@ export const THROTTLED_RATE_CONFIGS = [
   'follower.replication.throttled.rate',
 ] as const;
 
-const MAX_INT32 = 2 ** 31 - 1;
 const REMEDY =
   'Use partition:broker pairs separated by commas (0:1,0:2), * for all replicas, or leave it empty.';
 

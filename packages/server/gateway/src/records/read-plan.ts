@@ -3,7 +3,7 @@
 
 import { fieldInRange, invalidTokenError, tokenCodec } from '@tidemark/api';
 import { integer, listOf, struct, uuid } from '@tidemark/codec';
-import { encodeUtf8, TidemarkError, type TopicId } from '@tidemark/core';
+import { encodeUtf8, MAX_INT32, TidemarkError, type TopicId } from '@tidemark/core';
 import type { ReadRecordsRequestOutput } from '@tidemark/messages';
 import { crc32cOfParts } from '@tidemark/record';
 import { invalidRequest } from '../invalid-request.ts';
@@ -41,7 +41,6 @@ export interface ReadPlan extends ReadProgress {
   readonly knowsEnds: boolean;
 }
 
-const MAX_INT32 = 2 ** 31 - 1;
 const count = integer(Number.MAX_SAFE_INTEGER);
 const range = struct<RemainingRange>({
   partition: integer(MAX_INT32),

@@ -25,7 +25,6 @@ export type Query<P extends Parameters> = {
       : never;
 };
 
-export const MAX_INT32 = 2 ** 31 - 1;
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)T\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)$/;
 
 /** An empty value is an error, because it usually comes from a variable that was not set. */

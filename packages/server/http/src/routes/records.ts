@@ -1,5 +1,6 @@
 // The short paths for writing a record and for reading a topic.
 
+import { MAX_INT32 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
 import type { NewRecord, ReadRecordsResponseOutput, StartPosition } from '@tidemark/messages';
 import { invalidRequest } from '../errors.ts';
@@ -10,7 +11,6 @@ import {
   duration,
   flag,
   integer,
-  MAX_INT32,
   oneOf,
   repeated,
   requireAtMostOne,

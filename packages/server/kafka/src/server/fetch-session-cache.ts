@@ -5,7 +5,7 @@
 
 import { randomInt } from 'node:crypto';
 import type { MemoryAccount } from '@tidemark/async';
-import type { ErrorName } from '@tidemark/core';
+import { MAX_INT32, type ErrorName } from '@tidemark/core';
 import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/messages';
 import { FetchSession, changedFetchResults, type PartitionReference } from './fetch-session.ts';
 import { resizeSession } from './session-memory.ts';
@@ -19,7 +19,6 @@ const INITIAL_EPOCH = 0;
 /** The epoch of a request without a session. */
 const FINAL_EPOCH = -1;
 const NO_SESSION = 0;
-const MAX_INT32 = 2 ** 31 - 1;
 
 export interface SessionRequest {
   /** Only the user that has opened a session can use or close it. */

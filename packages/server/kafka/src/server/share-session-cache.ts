@@ -5,7 +5,7 @@
 // ends, too.
 
 import type { MemoryAccount } from '@tidemark/async';
-import { type ErrorName, SharedCapacity } from '@tidemark/core';
+import { MAX_INT32, type ErrorName, SharedCapacity } from '@tidemark/core';
 import type { PartitionRefOutput } from '@tidemark/messages';
 import { resizeSession, SESSION_BYTES, sessionPartitionBytes } from './session-memory.ts';
 
@@ -13,7 +13,6 @@ import { resizeSession, SESSION_BYTES, sessionPartitionBytes } from './session-m
 const INITIAL_EPOCH = 0;
 /** The epoch of a request that ends a session. */
 const FINAL_EPOCH = -1;
-const MAX_INT32 = 2 ** 31 - 1;
 const MAX_SESSIONS = 10_000;
 /** Maximum number of partitions in all sessions together. */
 const MAX_PARTITIONS = 500_000;

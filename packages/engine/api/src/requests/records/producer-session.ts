@@ -6,7 +6,7 @@
 
 import { FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';
-import { FIRST_INTERNAL_PRODUCER_ID, decodeUtf8, invariant, type TopicId } from '@tidemark/core';
+import { FIRST_INTERNAL_PRODUCER_ID, decodeUtf8, invariant, MAX_INT32, type TopicId } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { TopicRecordsOutput } from '@tidemark/messages';
 import { partitionRecords, spreadPartition, type PartitionRecords } from './new-records.ts';
@@ -18,7 +18,6 @@ export const MAX_SESSION_TOPICS = 100;
  */
 export const REFUSED = 2 ** 31;
 const MAX_TIME_MS = 2 ** 48;
-const MAX_INT32 = 2 ** 31 - 1;
 
 export interface SessionTopic {
   /** The number of partitions over which keys are spread. The topic may have more by now. */
