@@ -40,3 +40,7 @@ export function writeInt64(bytes: Uint8Array, at: number, value: number): void {
   writeInt32(bytes, at, high);
   writeInt32(bytes, at + 4, value - high * TWO_32);
 }
+
+/** Returns a view of exactly these bytes, for code that is not hot or needs other types of numbers. */
+export const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -6,7 +6,7 @@
 //   frame   CRC32C (4) size (4) journal ID (8) position (8) entries, padded to whole blocks
 //   entry   key size (2) key, base offset of the segment (8) position in it (4) size (4) bytes
 
-import { decodeUtf8, encodeUtf8, type TopicId } from '@tidemark/core';
+import { decodeUtf8, encodeUtf8, viewOf, type TopicId } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 
 /** Headers and frames begin at multiples of this, so that no write touches a page of an earlier one. */
@@ -46,8 +46,6 @@ export interface JournalEntry {
   readonly position: number;
   readonly parts: readonly Uint8Array[];
 }
-
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 export const paddedBytes = (sizeBytes: number): number => Math.ceil(sizeBytes / BLOCK_BYTES) * BLOCK_BYTES;
 

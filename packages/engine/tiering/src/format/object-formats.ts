@@ -17,7 +17,7 @@ import {
   type FieldCodec,
 } from '@tidemark/codec';
 import { textMap } from '@tidemark/controller';
-import type { TopicId } from '@tidemark/core';
+import { viewOf, type TopicId } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import { partitionSetCodec } from '@tidemark/replica';
 
@@ -166,6 +166,3 @@ export function decodeObject<T>(codec: FieldCodec<T>, bytes: Uint8Array): T {
   }
   return codec.read(reader);
 }
-
-const viewOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
-  new DataView(buffer, byteOffset, length);

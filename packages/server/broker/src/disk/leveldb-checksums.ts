@@ -4,7 +4,7 @@
 // writes. The formats are those of LevelDB's doc/log_format.md and doc/table_format.md.
 
 import { FieldReader, MalformedRecord } from '@tidemark/codec';
-import { decodeUtf8, DiskError, type Disk } from '@tidemark/core';
+import { decodeUtf8, DiskError, viewOf, type Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
 
@@ -144,8 +144,6 @@ function maskedCrc(bytes: Uint8Array, from: number, to: number): number {
   const crc = crc32c(bytes, from, to);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
-
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 function wellFormed<T>(read: () => T): T | undefined {
   try {
