@@ -12,6 +12,7 @@ from google.protobuf.message import Message
 
 from ._blocking_queue import Queue
 from ._blocking_worker import Worker, handler_of
+from ._connect_options import ConnectOptions
 from ._data import Special
 from ._group_worker import GroupWorker
 from ._handles import ClientHandle, DeliveryHandle, ProducerHandle, TopicHandle
@@ -20,7 +21,6 @@ from ._new_jobs import AddedJob, Flow
 from ._options import (
     AllQueueOptions,
     AllTopicOptions,
-    ConnectOptions,
     GroupOptions,
     QueueOptions,
     ReadOptions,

@@ -13,6 +13,7 @@ from google.protobuf.message import Message
 
 from ._aio_queue import Queue
 from ._aio_worker import Worker, handler_of
+from ._connect_options import ConnectOptions
 from ._data import Special
 from ._group_worker import GroupWorker
 from ._handles import ClientHandle, DeliveryHandle, ProducerHandle, TopicHandle
@@ -22,7 +23,6 @@ from ._new_jobs import AddedJob, Flow
 from ._options import (
     AllQueueOptions,
     AllTopicOptions,
-    ConnectOptions,
     GroupOptions,
     QueueOptions,
     ReadOptions,
