@@ -42,22 +42,6 @@ export const CommitTransactionResponseField = {
   receipts: 2,
 } as const;
 
-export const ConsumeRecordsResponseField = {
-  joined: 1,
-  records: 2,
-  assigned: 3,
-  revoked: 4,
-  acknowledged: 5,
-  lost: 6,
-  caughtUp: 7,
-  gap: 8,
-  topicDeleted: 9,
-  warning: 10,
-  heartbeat: 11,
-  recalled: 12,
-  attemptStored: 13,
-} as const;
-
 export const ConsumedRecordsField = {
   resumeToken: 1,
   deliveryIds: 2,

@@ -3,7 +3,6 @@
 import type { MethodDefinition } from '@grpc/grpc-js';
 import { releaseBytes, type BufferPool } from '@tidemark/core';
 import {
-  ConsumeRecordsResponseField,
   HeaderField,
   ReadRecordsResponseField,
   ReceivedRecordField,
@@ -62,8 +61,8 @@ export interface EncodedResponse {
   readonly encoded?: FramedMessage;
 }
 
-/** The type requires that the responses of ReadRecords and ConsumeRecords have the same number. */
-const RECORDS_FIELD: typeof ConsumeRecordsResponseField.records = ReadRecordsResponseField.records;
+/** The response of ConsumeRecords has the same number for this field. */
+const RECORDS_FIELD = ReadRecordsResponseField.records;
 /**
  * Upper bounds for the encoding overhead of a record and of a header: numeric fields, the delivery ID, and
  * all protobuf tags and lengths.
