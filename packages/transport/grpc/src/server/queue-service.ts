@@ -1,22 +1,20 @@
-// The definition of QueueService for servers. AddJobs may be larger than other requests, so its items are
+// The definition of QueueService for servers. AddJobs may be larger than other requests, so its entries are
 // counted before they are decoded.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
 import type { AddJobsRequestOutput } from '@tidemark/messages';
 import { queueService } from '../definitions.ts';
+import { AddJobsRequestField, NewJobField } from '../generated/wire-numbers.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits, type DecodeLimits, type RecordMethod } from './decode-limits.ts';
-import { MAX_PRODUCE_ITEMS } from './produce-codec.ts';
+import { MAX_PRODUCE_ENTRIES } from './produce-limits.ts';
 
 /** Maximum size of an AddJobs request. It equals the default message size limit of gRPC clients. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 /** A request with one job cannot be divided. This is the largest job that the client library adds. */
 const MAX_SINGLE_JOB_BYTES = 8 * 1024 * 1024;
 const MAX_JOBS = 10_000;
-/** The numbers of the fields `AddJobsRequest.jobs` and `NewJob.headers`. */
-const JOBS_FIELD = 2;
-const HEADERS_FIELD = 5;
 
 export function decodeAddJobsRequest(bytes: Buffer): AddJobsRequestOutput {
   checkAddJobsRequest(bytes);
@@ -32,20 +30,20 @@ function checkAddJobsRequest(bytes: Buffer): void {
   let headers = 0;
   const request = new MessageReader(bytes);
   while (request.next()) {
-    if (request.field !== JOBS_FIELD) {
+    if (request.field !== AddJobsRequestField.jobs) {
       request.skip();
       continue;
     }
     jobs += 1;
     const job = request.nested();
     while (job.next()) {
-      if (job.field === HEADERS_FIELD) headers += 1;
+      if (job.field === NewJobField.headers) headers += 1;
       job.skip();
     }
   }
   if (jobs !== 1) requireAtMost(bytes.length, 'bytes', MAX_REQUEST_BYTES);
   requireAtMost(jobs, 'jobs', MAX_JOBS);
-  requireAtMost(headers, 'headers', MAX_PRODUCE_ITEMS);
+  requireAtMost(headers, 'headers', MAX_PRODUCE_ENTRIES);
 }
 
 function requireAtMost(count: number, unit: string, max: number): void {
