@@ -43,8 +43,14 @@ const tests = (major: number, target: string, runs: number): Check => ({
   },
 });
 
+const testAll = tests(NODE_OF_IMAGE, 'test-all', 2);
 const allTests: Check = {
-  ...tests(NODE_OF_IMAGE, 'test-all', 2),
+  ...testAll,
+  async run(context) {
+    // Without the generators in this clone, the test of the site would be skipped.
+    await context.run('make', 'docs-tools');
+    return testAll.run(context);
+  },
   needs: {
     ...HTTP_CLIENTS,
     ...POSTGRESQL,
