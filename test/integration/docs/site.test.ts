@@ -174,6 +174,7 @@ describe('the documentation site @extended', () => {
     for (const [name, text] of [
       ['Node', 'Tidemark for Node'],
       ['Python', 'The client for Tidemark'],
+      ['Python', 'Each backoff is shortened'],
       ['Go', 'Topic.Send'],
       ['gRPC', 'ProduceRecords'],
       ['HTTP', '/v1/topics/{topic}/records'],

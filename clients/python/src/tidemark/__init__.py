@@ -4,6 +4,7 @@ from . import aio
 from ._blocking import Client, Delivery, Producer, Topic, connect
 from ._blocking_queue import Queue
 from ._blocking_worker import Worker
+from ._connect_options import ConnectOptions
 from ._data import NULL, TOMBSTONE
 from ._errors import (
     AuthenticationError,
@@ -28,6 +29,16 @@ from ._job import Job, JobTransaction
 from ._job_info import ChildJob, Cron, JobCounts, JobFailure, JobInfo
 from ._middleware import Incoming, Middleware, Outgoing
 from ._new_jobs import AddedJob, AddJobsError, Flow, NewJob
+from ._options import (
+    CronOptions,
+    GroupOptions,
+    JobOptions,
+    QueueOptions,
+    ReadOptions,
+    RecordOptions,
+    SendOptions,
+    TopicOptions,
+)
 from ._records import Receipt, Record
 from ._status import WorkerStatus
 from ._transaction import Transaction
@@ -42,12 +53,15 @@ __all__ = [
     "Client",
     "ClosedError",
     "ConflictError",
+    "ConnectOptions",
     "Cron",
+    "CronOptions",
     "Delivery",
     "DeliveryError",
     "FailedRecord",
     "Flow",
     "ForkError",
+    "GroupOptions",
     "Incoming",
     "InvalidRequestError",
     "Job",
@@ -55,6 +69,7 @@ __all__ = [
     "JobFailedError",
     "JobFailure",
     "JobInfo",
+    "JobOptions",
     "JobTransaction",
     "Middleware",
     "NetworkError",
@@ -65,11 +80,16 @@ __all__ = [
     "Postpone",
     "Producer",
     "Queue",
+    "QueueOptions",
+    "ReadOptions",
     "Receipt",
     "Record",
+    "RecordOptions",
     "RetryAfter",
+    "SendOptions",
     "TidemarkError",
     "Topic",
+    "TopicOptions",
     "Transaction",
     "UnavailableError",
     "UnrecoverableError",

@@ -73,6 +73,8 @@ class Client(ClientHandle):
     def topic(self, name: str, **options: Any) -> Topic[Any]:
         """Returns a handle to a topic with data of this `type`. The first write or worker creates it.
 
+        `tidemark.TopicOptions` lists the options, except for the following two.
+
         `type` is a class or annotation as which the JSON is read, such as a dataclass, a Pydantic model or
         `list[int]`. With `bytes`, values stay unchanged. Instead of `type`, pass a `deserializer` from bytes
         to data. With neither, the data is plain JSON values. Raises InvalidRequestError for an unknown option
@@ -91,7 +93,8 @@ class Client(ClientHandle):
     def queue(self, name: str, **options: Any) -> Queue[Any]:
         """Returns a handle to a job queue with data of this `type`. The first job or worker creates it.
 
-        `type` and `deserializer` work as in `topic`. Results and progress are always JSON.
+        `tidemark.QueueOptions` lists the options. `type` and `deserializer` work as in `topic`. Results and
+        progress are always JSON.
         """
         return Queue(name, QueueCore(self._session, name, **known(options, AllQueueOptions)))
 
