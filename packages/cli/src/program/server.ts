@@ -42,7 +42,7 @@ A broker uses one core. --set host.brokers=0 runs one broker for each core.`,
     )
     .option(
       '-p, --port <number>',
-      'port to listen on, plus ten for each further server; 0 for any free port',
+      'port for clients, plus ten for each further server; the next three are for peers, metrics and the console; 0 for any free ports',
       countArgument('--port'),
       9290,
     )
