@@ -51,3 +51,4 @@ export { CommitRejected } from './connect/job-committer.ts';
 export { findDeadPredecessors } from './jobs/dead-predecessors.ts';
 export { isTransactionLost } from './transaction/transaction-errors.ts';
 export { HOLD_PART } from './queue/share-record.ts';
+export type { BorrowingCall } from './connect/shared-clients.ts';

@@ -54,6 +54,7 @@ export class RecordWriter {
   write(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const setUp = write.setUp();
     const isReady =
+      deadline.leftMs > 0 &&
       this.#finishedSetUps.has(setUp) &&
       this.#lanes.isIdle(write.record.topic) &&
       this.#sendsWithOtherAcks(write) === undefined;

@@ -59,12 +59,21 @@ interface Resource {
   close(): Promise<void>;
 }
 
+/**
+ * All writes of the call end at the same time, whenever they begin. If a later one outlasted an earlier one,
+ * it could be stored alone, and a retry of the call would store the two in the wrong order.
+ */
+export interface BorrowingCall {
+  /** Counts from the borrowing, and is capped at the `sendTimeout` of the owning client. */
+  readonly timeoutMs: number;
+  /** Aborting this signal drops the writes that have not been sent yet, and rejects later ones. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 export interface BorrowOptions {
   readonly onError?: ErrorListener | undefined;
-  /** The send timeout of the borrowed client. It is capped at the `sendTimeout` of the owning client. */
-  readonly sendTimeoutMs?: number | undefined;
-  /** Aborting this signal drops the borrowed client's writes that have not been sent yet. */
-  readonly signal?: AbortSignal | undefined;
+  /** Set this if the borrowed client serves a single call. */
+  readonly call?: BorrowingCall | undefined;
   /** This queue is declared on its next use, even if the owner has done so before. */
   readonly redeclaredQueue?: string | undefined;
 }
@@ -99,7 +108,8 @@ export class SharedClients {
   readonly #sendTimeoutMs: number;
   /** The instance whose producers and connections this one uses, if `borrow` created it. */
   readonly #owner: SharedClients | undefined;
-  #signal: AbortSignal | undefined;
+  /** See `BorrowingCall`. */
+  #callDeadline: SendDeadline | undefined;
   /** Set during `close`, once the workers have ended. New calls are rejected from then on. */
   #isClosed = false;
 
@@ -130,23 +140,19 @@ export class SharedClients {
     this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));
   }
 
-  borrow({
-    onError = this.onError,
-    sendTimeoutMs = Infinity,
-    redeclaredQueue,
-    signal,
-  }: BorrowOptions): SharedClients {
+  borrow({ onError = this.onError, call, redeclaredQueue }: BorrowOptions): SharedClients {
     if (redeclaredQueue !== undefined) this.provisioner.queue(redeclaredQueue).forget();
     const borrowed = new SharedClients(
       this.options,
       this.#transactionPrefix,
       onError,
       this.middleware,
-      Math.min(sendTimeoutMs, this.#sendTimeoutMs),
+      Math.min(call?.timeoutMs ?? Infinity, this.#sendTimeoutMs),
       this,
     );
-    borrowed.#signal = signal;
-    signal?.addEventListener('abort', () => this.#records.dropCancelled());
+    if (call !== undefined)
+      borrowed.#callDeadline = new SendDeadline(this.clock, borrowed.#sendTimeoutMs, Infinity, call.signal);
+    call?.signal?.addEventListener('abort', () => this.#records.dropCancelled());
     return borrowed;
   }
 
@@ -201,7 +207,7 @@ export class SharedClients {
 
   /** Returns the deadline of a write that begins now. */
   sendDeadline(): SendDeadline {
-    return new SendDeadline(this.clock, this.#sendTimeoutMs, Infinity, this.#signal);
+    return this.#callDeadline ?? new SendDeadline(this.clock, this.#sendTimeoutMs);
   }
 
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {

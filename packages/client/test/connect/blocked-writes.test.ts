@@ -2,6 +2,7 @@
 // has passed.
 import { expect } from 'chai';
 import { connect, partitionForKey, Producer, type ConnectOptions, type Tidemark } from '@tidemark/client';
+import { borrowClient } from '@tidemark/client/internal';
 import { ClientFixture, failureOf } from '@tidemark/simulation/fixtures';
 
 const FULL = /THROTTLING_QUOTA_EXCEEDED.*queue uploads is full/;
@@ -199,6 +200,37 @@ describe('the timeout of a write @extended', () => {
       await fixture.pause(3_000);
       await uploads.add('last');
       expect(await fixture.values('uploads')).to.deep.equal(['"first"', '"last"']);
+    }));
+
+  it("is shared by all writes of a broker's call, so that none is stored after an earlier one has expired", () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, uploads } = await queues(fixture);
+      const ofCall = borrowClient(tidemark, { call: { timeoutMs: 3_000 } }).queue('uploads');
+      const early = failureOf(ofCall.add('early'));
+      await fixture.pause(2_500);
+      const late = failureOf(ofCall.add('late'));
+      expect(await early).to.match(FULL);
+      await uploads.setMaxBacklog(null);
+      expect(await late).to.match(FULL);
+      expect(await failureOf(ofCall.add('too late'))).to.include('REQUEST_TIMED_OUT');
+      await uploads.add('last');
+      expect(await fixture.values('uploads')).to.deep.equal(['"first"', '"last"']);
+    }));
+
+  it("has passed once a broker's call has ended, also for the writes that begin afterwards", () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, mails } = await queues(fixture);
+      const stop = new AbortController();
+      const ofCall = borrowClient(tidemark, { call: { timeoutMs: 3_000, signal: stop.signal } }).queue(
+        'mails',
+      );
+      await ofCall.add('in time');
+      const before = await fixture.values('mails');
+      stop.abort();
+      await fixture.pause(100);
+      expect(await failureOf(ofCall.add('late'))).to.include('REQUEST_TIMED_OUT');
+      await mails.add('last');
+      expect(await fixture.values('mails')).to.deep.equal([...before, '"last"']);
     }));
 
   it('includes the setup and the metadata if the brokers do not respond', () =>

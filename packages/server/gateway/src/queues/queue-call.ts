@@ -54,7 +54,7 @@ export async function addWithin<Response>(
   if (denied !== undefined) throw TidemarkError.from(denied);
   const callMs =
     call.deadlineMs === undefined ? DEFAULT_SEND_TIMEOUT_MS : timeLeftMs(clock, call, MAX_SEND_TIMEOUT_MS);
-  const sendTimeout = Math.min(callMs, limitMs);
+  const timeoutMs = Math.min(callMs, limitMs);
   const { heapBytes, bufferBytes } = bytes;
   const memory = memoryShares.openData(call, 'write', heapBytes, bufferBytes);
   if (!memory.tryCharge(heapBytes, bufferBytes)) throw memory.shortageError(heapBytes, bufferBytes);
@@ -63,7 +63,7 @@ export async function addWithin<Response>(
   call.onEnd(() => isPending && stop.abort(callEndedError()));
   try {
     return await queueGateway.limitPending(queue, CALL_BYTES + heapBytes + bufferBytes, () =>
-      queueGateway.call(call.caller, { queue, sendTimeout, signal: stop.signal }, add),
+      queueGateway.call(call.caller, { queue, call: { timeoutMs, signal: stop.signal } }, add),
     );
   } finally {
     isPending = false;

@@ -5,7 +5,7 @@
 
 import type { Caller, StreamUse } from '@tidemark/api';
 import type { Queue, Tidemark } from '@tidemark/client';
-import { borrowClient, keepResultsAsBytes } from '@tidemark/client/internal';
+import { borrowClient, keepResultsAsBytes, type BorrowingCall } from '@tidemark/client/internal';
 import type { CallerClients } from './caller-clients.ts';
 
 /** The raw payload of a job, or undefined if the job's record has no value. */
@@ -14,10 +14,8 @@ export type JobData = Uint8Array | undefined;
 export interface QueueClientOptions {
   readonly queue: string;
   readonly onError?: ((error: unknown) => void) | undefined;
-  /** How long a write may take, in ms. The default and the maximum are two minutes. */
-  readonly sendTimeout?: number | undefined;
-  /** Aborting this signal drops the writes that are still waiting to be sent. */
-  readonly signal?: AbortSignal | undefined;
+  /** Without it, the client serves a worker, and each write may take two minutes. */
+  readonly call?: BorrowingCall | undefined;
 }
 
 export interface QueueClient {
@@ -42,11 +40,11 @@ export function borrowQueueClient(
   clients: CallerClients,
   caller: Caller,
   use: StreamUse,
-  { queue: name, onError, sendTimeout, signal }: QueueClientOptions,
+  { queue: name, onError, call }: QueueClientOptions,
   redeclaredQueue?: string,
 ): QueueClient {
   const { shared, release } = clients.acquire(caller, name, use);
-  const tidemark = borrowClient(shared, { onError, sendTimeoutMs: sendTimeout, signal, redeclaredQueue });
+  const tidemark = borrowClient(shared, { onError, call, redeclaredQueue });
   const queue = tidemark.queue<JobData>(name, AS_BYTES);
   keepResultsAsBytes(queue);
   return { tidemark, queue, release, close: (timeout) => tidemark.close({ timeout }) };

@@ -69,12 +69,12 @@ export class QueueGateway {
    */
   async call<T>(
     caller: Caller,
-    { queue, sendTimeout = DEFAULT_SEND_TIMEOUT_MS, signal }: Omit<QueueClientOptions, 'onError'>,
+    { queue, call = { timeoutMs: DEFAULT_SEND_TIMEOUT_MS } }: Omit<QueueClientOptions, 'onError'>,
     work: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<T>,
     use: StreamUse = 'write',
   ): Promise<T> {
     if (this.#isClosed) throw shuttingDownError();
-    const client = borrowQueueClient(this.clients, caller, use, { queue, sendTimeout, signal });
+    const client = borrowQueueClient(this.clients, caller, use, { queue, call });
     try {
       return await work(client.queue, client.tidemark);
     } catch (thrown) {
