@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { connect, type Tidemark } from '@tidemark/client';
+import { MAX_PRODUCE_ENTRIES } from '@tidemark/core';
 import type { Postgres } from '@tidemark/harness';
 import type { Program } from '../../clients/program.ts';
 import { eventually, until } from '../../eventually.ts';
@@ -235,12 +236,12 @@ describe('the outbox @extended', () => {
       `headers => (SELECT jsonb_object_agg(n, ''::text) FROM generate_series(1, ${count}) n)`;
     await outbox.query(`
       SELECT tidemark.send('${topic}', 'x', ${headers(100)}) FROM generate_series(1, 1000);
-      SELECT tidemark.send('${topic}', 'all', ${headers(100_000)});
+      SELECT tidemark.send('${topic}', 'all', ${headers(MAX_PRODUCE_ENTRIES)});
       SELECT tidemark.send('${topic}', 'last')`);
     relay();
     await outbox.drained();
     await expectStored(`${'x,'.repeat(1_000)}last,`);
-    expect((await outbox.status()).setAside[0]?.error).to.include('a request can have at most');
+    expect((await outbox.status()).setAside[0]?.error).to.match(/^INVALID_REQUEST: /);
   });
 
   it('stops only the destination whose topic is missing or whose queue is full', async () => {

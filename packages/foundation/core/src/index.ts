@@ -20,6 +20,7 @@ export * from './join-bytes.ts';
 export * from './link-window.ts';
 export * from './namespace-names.ts';
 export * from './offset-set.ts';
+export * from './produce-entries.ts';
 export * from './queue-names.ts';
 export * from './quota-deadline.ts';
 export * from './recent-map.ts';

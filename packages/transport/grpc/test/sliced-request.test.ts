@@ -1,11 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
-import { TidemarkError } from '@tidemark/core';
+import { MAX_PRODUCE_ENTRIES, TidemarkError } from '@tidemark/core';
 import { grpcRequest } from '../../../../test/integration/memory/filled-requests.ts';
 import { methodSchemas } from '../src/definitions.ts';
 import { withDecodeLimits, type PricedMethod } from '../src/server/decode-limits.ts';
 import { serverLogService } from '../src/server/log-service.ts';
-import { MAX_PRODUCE_ENTRIES } from '../src/server/produce-limits.ts';
 import { serverQueueService } from '../src/server/queue-service.ts';
 import { serverRecordService } from '../src/server/record-service.ts';
 import { EncodedRequest, takeLongRequest } from '../src/server/single-request.ts';

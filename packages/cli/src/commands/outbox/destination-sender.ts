@@ -3,7 +3,7 @@
 // Contract: a row leaves the outbox only if the cluster has stored it, or has refused it for its content.
 import type { Admin } from '@tidemark/client/admin';
 import { commitNumbered, ensureQueue } from '@tidemark/client/internal';
-import { TidemarkError, type ErrorName } from '@tidemark/core';
+import { MAX_PRODUCE_ENTRIES, TidemarkError, type ErrorName } from '@tidemark/core';
 import type { Batch, BatchLimits, Destination, OutboxRow, OutboxTables, ScanStart } from './outbox-tables.ts';
 
 export interface SenderContext {
@@ -46,10 +46,6 @@ const CONTENT_ERRORS: ReadonlySet<ErrorName> = new Set([
 ]);
 /** Finds the position and the cause in an error's message, which begins with the address of the broker. */
 const REFUSED_RECORD = /\bwrites\[0\](?:\.records\[|: record )(\d+)\]?: (.*)/s;
-/**
- * A request is also too large if it has too many records and headers, but that error has no code of its own.
- */
-const TOO_MANY_ITEMS = /\ba request can have at most \d+ /;
 
 export const nameOf = ({ kind, destination }: Destination): string => `${kind} ${destination}`;
 
@@ -64,6 +60,12 @@ const toRecord = ({ uuid, key, value, headers, deliverAtMs }: OutboxRow) => ({
     value: Buffer.from(typeof text === 'string' ? text : JSON.stringify(text)),
   })),
 });
+
+/**
+ * Counts the entries of a request as a broker does: its write, its sequence, its records and their headers.
+ */
+const countEntries = (rows: readonly OutboxRow[]): number =>
+  rows.reduce((sum, row) => sum + 1 + toRecord(row).headers.length, 2);
 
 export class DestinationSender {
   readonly #context: SenderContext;
@@ -166,8 +168,10 @@ export class DestinationSender {
         ? startOver(`a relay with another login has left a batch of ${rows.length} unconfirmed`)
         : false;
     const refused = CONTENT_ERRORS.has(error) ? REFUSED_RECORD.exec(detail) : null;
+    // A request with too many entries gets no error code of its own.
     const isTooLarge =
-      error === 'MESSAGE_TOO_LARGE' || (error === 'INVALID_REQUEST' && TOO_MANY_ITEMS.test(detail));
+      error === 'MESSAGE_TOO_LARGE' ||
+      (error === 'INVALID_REQUEST' && countEntries(rows) > MAX_PRODUCE_ENTRIES);
     if (refused === null && !isTooLarge) return false;
     if (refused === null && rows.length > 1) {
       // The request as a whole is too large.

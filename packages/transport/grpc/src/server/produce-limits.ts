@@ -1,13 +1,8 @@
 // Limits the entries of requests that carry records. Their decoders count while they read, so the limits are
 // fixed. All other requests are counted first, and have the node's `entryLimits` (see `decode-limits.ts`).
 
-import { TidemarkError } from '@tidemark/core';
+import { MAX_PRODUCE_ENTRIES, TidemarkError } from '@tidemark/core';
 
-/**
- * Maximum number of partitions, plain records and headers in one request. An empty one takes 2 bytes on the
- * wire but about 200 bytes in memory, so the limit on the request size is not sufficient.
- */
-export const MAX_PRODUCE_ENTRIES = 100_000;
 /** A partition needs three times as much memory as a record, because it gets its own result. */
 const MAX_PRODUCE_PARTITIONS = 30_000;
 

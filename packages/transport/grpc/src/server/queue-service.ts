@@ -2,13 +2,12 @@
 // counted before they are decoded.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import { TidemarkError } from '@tidemark/core';
+import { MAX_PRODUCE_ENTRIES, TidemarkError } from '@tidemark/core';
 import type { AddJobsRequestOutput } from '@tidemark/messages';
 import { queueService } from '../definitions.ts';
 import { AddJobsRequestField, NewJobField } from '../generated/wire-numbers.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits, type DecodeLimits, type RecordMethod } from './decode-limits.ts';
-import { MAX_PRODUCE_ENTRIES } from './produce-limits.ts';
 
 /** Maximum size of an AddJobs request. It equals the default message size limit of gRPC clients. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
