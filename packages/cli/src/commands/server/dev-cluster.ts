@@ -5,19 +5,11 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import {
-  whenAborted,
-  freePorts,
-  isFreePort,
-  restartOnExit,
-  LocalCluster,
-  type LocalNode,
-  type NodeSpec,
-} from '@tidemark/launcher';
+import { whenAborted, restartOnExit, LocalCluster, type LocalNode, type NodeSpec } from '@tidemark/launcher';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
+import { devConsolePort, PORTS_APART } from './dev-ports.ts';
 
-const PORTS_APART = 10;
 const START_MS = 60_000;
 /** Delay before a restart, in ms, so that the failure is visible in the cluster. */
 const RESTART_MS = 2_000;
@@ -46,39 +38,6 @@ export async function prepareDevSettings(
     // nothing.
     'remote.backup.secret': 'only-for-development',
   };
-}
-
-/** The default port of Kafka, which Kafka clients try first. */
-export const KAFKA_PORT = 9092;
-
-/**
- * Returns a port for Kafka clients for each server. Without `kafkaPort`, ports that are in use are replaced
- * by free ones, so that Tidemark can run beside Kafka. `port` is that of the first CLIENT listener.
- */
-export async function devKafkaPorts(
-  count: number,
-  port: number,
-  kafkaPort?: number,
-): Promise<readonly number[]> {
-  const any = await freePorts(count);
-  if (kafkaPort === undefined ? port === 0 : kafkaPort === 0) return any;
-  const wanted = any.map((_, at) => (kafkaPort ?? KAFKA_PORT) + PORTS_APART * at);
-  if (kafkaPort !== undefined) return wanted;
-  return Promise.all(wanted.map(async (each, at) => ((await isFreePort(each)) ? each : any[at]!)));
-}
-
-/**
- * Returns the console's port, which follows the HTTP port, or undefined to use any free port. No program
- * depends on this port, so it is not an error if it is in use.
- */
-export async function devConsolePort(
-  clientPort: number,
-  kafkaPorts: readonly number[],
-): Promise<number | undefined> {
-  const port = clientPort + 3;
-  const isUsable =
-    clientPort !== 0 && port <= 65_535 && !kafkaPorts.includes(port) && (await isFreePort(port));
-  return isUsable ? port : undefined;
 }
 
 export interface DevClusterOptions {

@@ -9,13 +9,8 @@ import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
 import { parseCount } from '../../output/quantity.ts';
-import {
-  devConsolePort,
-  devKafkaPorts,
-  KAFKA_PORT,
-  prepareDevSettings,
-  runDevCluster,
-} from './dev-cluster.ts';
+import { prepareDevSettings, runDevCluster } from './dev-cluster.ts';
+import { devConsolePort, devKafkaPorts, KAFKA_PORT, requireDevPorts } from './dev-ports.ts';
 
 interface DevOptions {
   readonly allowOrigin?: readonly string[];
@@ -68,6 +63,7 @@ export async function runDev(
 ): Promise<number | undefined> {
   const count = parseCount(brokers, '--brokers', 1);
   if (count > MAX_NODES) throw usageFailure(`--brokers is at most ${MAX_NODES}`);
+  await requireDevPorts(count, port, kafkaPort);
   const [kafka = 0, ...others] = await devKafkaPorts(count, port, kafkaPort);
   const data = dir === undefined ? await mkdtemp(join(tmpdir(), 'tidemark-dev-')) : resolve(dir);
   if (count > 1) {
