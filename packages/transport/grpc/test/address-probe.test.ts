@@ -1,9 +1,11 @@
+import { getEventListeners } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server as NetServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { ChannelCredentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { Channel, nodeClock, probeAddress as probeWith } from '@tidemark/grpc';
+import { until } from '../../../../test/eventually.ts';
 import { selfSigned } from './self-signed.ts';
 
 /** No timeout expires unless a test passes its own clock, so a slow server is not taken for a silent one. */
@@ -190,6 +192,19 @@ describe('probeAddress', () => {
     );
     const channel = new Channel(await listen(mute), { clock });
     expect(await channel.probe()).to.have.property('state', 'unreachable');
+  });
+
+  it('leaves no listener on its signal, which all probes of a channel share', async () => {
+    const { signal } = new AbortController();
+    const [plain, secured] = [
+      await listenGrpc(ServerCredentials.createInsecure()),
+      await listenGrpc(serverTls),
+    ];
+    for (const address of [plain, secured]) {
+      await probeAddress(address, { signal });
+      await probeAddress(address, { signal, credentials: overTls });
+    }
+    await until(() => getEventListeners(signal, 'abort').length === 0);
   });
 
   it('returns silent for a server that accepts connections but does not respond', async () => {

@@ -183,7 +183,11 @@ class Probe {
     const signal = this.#signal;
     if (signal?.aborted === true) return Promise.resolve({ state: 'unreachable', cause: 'was not probed' });
     return new Promise((resolve) => {
-      const socket = connect({ host, port, signal });
+      const socket = connect({ host, port });
+      // The `signal` option of `connect` would leave a listener behind for each socket.
+      const cancel = (): void => void socket.destroy(new Error('the probe was cancelled'));
+      signal?.addEventListener('abort', cancel);
+      socket.once('close', () => signal?.removeEventListener('abort', cancel));
       let timer: Timer | undefined;
       const failed = (cause: string): void => {
         timer?.cancel();
