@@ -2,7 +2,7 @@
 // consumers with safe defaults, and creates queues and topics on first use.
 import process from 'node:process';
 import { inspect } from 'node:util';
-import { TidemarkError } from '@tidemark/core';
+import { MAX_INT32, TidemarkError } from '@tidemark/core';
 import { jobHeaders } from '@tidemark/record';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
 import { SharedAddresses } from '../metadata/broker-addresses.ts';
@@ -99,7 +99,7 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
     ...shared
   } = options;
   const sendTimeoutMs = sendTimeout === undefined ? undefined : durationMs('sendTimeout', sendTimeout);
-  requireInteger('sendTimeout in ms', sendTimeoutMs, 100, 2 ** 31 - 1);
+  requireInteger('sendTimeout in ms', sendTimeoutMs, 100, MAX_INT32);
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
   // Disable automatic topic creation: a broker would recreate a deleted topic without the declared partition
   // count and settings.

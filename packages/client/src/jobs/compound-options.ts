@@ -8,7 +8,7 @@ import {
   overflowToWire,
   type CompoundQueueOption,
 } from '@tidemark/config';
-import { TidemarkError } from '@tidemark/core';
+import { MAX_INT32, TidemarkError } from '@tidemark/core';
 import type { QueueOptions as WireOptions, QueueOptionsOutput } from '@tidemark/messages';
 import { requireInteger } from '../settings/argument-checks.ts';
 import { durationMs, durationText, type Duration } from '../settings/duration.ts';
@@ -136,7 +136,7 @@ function toWireRateLimit(limit: RateLimit | null) {
     const text = `rateLimit is ${inspect(limit)}; use for example { max: 100, per: '1s' }, or null for no limit`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
-  requireInteger('rateLimit.max', max, 1, 2 ** 31 - 1);
+  requireInteger('rateLimit.max', max, 1, MAX_INT32);
   const perMs = durationMs('rateLimit.per', per);
   if (perMs < 1 || perMs > MAX_RATE_WINDOW_MS)
     throw new TidemarkError(

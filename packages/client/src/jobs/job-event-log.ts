@@ -1,6 +1,6 @@
 // Reads the event logs of queues, within time limits.
 import { BACKOFF, retryOnThrow } from '@tidemark/async';
-import { deadLetterTopicName, jobEventsTopicName, TidemarkError } from '@tidemark/core';
+import { deadLetterTopicName, jobEventsTopicName, MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
 import type { JobEventOutput, JobEventQuery, JobEventType as WireType } from '@tidemark/messages';
 import { readDeadLetterHeaders } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
@@ -17,9 +17,6 @@ export interface ReadLimits {
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
-
-/** The longest delay that Node.js supports. A timer with a longer delay would fire at once. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class JobEventLog {
   readonly #context: AdminContext;

@@ -11,7 +11,7 @@ import {
   type ConfigSpec,
   type QueueOptionName,
 } from '@tidemark/config';
-import { TidemarkError } from '@tidemark/core';
+import { MAX_INT32, TidemarkError } from '@tidemark/core';
 import type { DescribedQueueOutput, QueueOptions as WireOptions } from '@tidemark/messages';
 import type { SimpleQueueOptions, SimpleQueueValues } from '../generated/queue-options.ts';
 import { requireInteger } from '../settings/argument-checks.ts';
@@ -77,7 +77,7 @@ export function toWireOptions(options: QueueChanges): WireOptions {
 /** The fields of `EnsureQueueRequest` for the options. Throws INVALID_REQUEST. */
 export function toWireDeclaration(options: NewQueueOptions) {
   const { partitions, replicationFactor } = options;
-  requireInteger('partitions', partitions, 1, 2 ** 31 - 1);
+  requireInteger('partitions', partitions, 1, MAX_INT32);
   requireInteger('replicationFactor', replicationFactor, 1, 2 ** 15 - 1);
   return {
     options: toWireOptions(options),

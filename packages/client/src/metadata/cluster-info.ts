@@ -1,5 +1,5 @@
 // Brokers, topics and partitions as the client knows them.
-import { TidemarkError } from '@tidemark/core';
+import { MAX_INT32, TidemarkError } from '@tidemark/core';
 
 export interface BrokerInfo {
   readonly id: number;
@@ -40,7 +40,7 @@ export interface TopicInfo {
 }
 
 /** Partition numbers are int32 on the wire. */
-const MAX_PARTITION = 2 ** 31 - 1;
+const MAX_PARTITION = MAX_INT32;
 
 /** Throws INVALID_PARTITIONS if the number is outside of 0 to 2^31 - 1. */
 export function checkPartitionNumber(topic: string, partition: number): void {

@@ -14,12 +14,12 @@
 // any sequence number from an unknown producer. If the first of two batches were lost, the leader would
 // accept the second one as the start and treat the resent first one as a duplicate: acknowledged, but never
 // stored. The same applies after the topic was deleted and recreated.
-import { invariant, type TidemarkError } from '@tidemark/core';
+import { invariant, MAX_INT32, type TidemarkError } from '@tidemark/core';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
 const MAX_EPOCH = 2 ** 15 - 1;
-const SEQUENCE_MASK = 2 ** 31 - 1;
+const SEQUENCE_MASK = MAX_INT32;
 
 /** `baseSequence + count`, wrapping from 2^31 - 1 to 0 like Kafka's DefaultRecordBatch.incrementSequence. */
 export function sequenceAfter(baseSequence: number, count: number): number {

@@ -20,6 +20,7 @@ import {
 } from '@tidemark/codec';
 import { imageEntriesCodec, internalBatchCodec, logCopyCodec, textMap } from '@tidemark/controller';
 import {
+  MAX_INT32,
   OFFSETS_TOPIC,
   SCHEDULES_TOPIC,
   SHARE_STATE_TOPIC,
@@ -43,7 +44,7 @@ export const STATE_TOPICS: readonly string[] = [
 ];
 
 export const unsigned = integer<number>(Number.MAX_SAFE_INTEGER);
-export const partitionId = { topicId: uuid<TopicId>(), partition: integer<PartitionIndex>(2 ** 31 - 1) };
+export const partitionId = { topicId: uuid<TopicId>(), partition: integer<PartitionIndex>(MAX_INT32) };
 
 /**
  * The state of a transaction that was open at the moment of the backup. A restore commits a `committing`

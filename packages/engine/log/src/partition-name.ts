@@ -1,7 +1,7 @@
 // `<topic>-<partition>`, the name of a partition directory. Contract: a valid name is a single path component
 // that cannot leave its parent directory, and identifies exactly one topic and partition.
 
-import { isTopicName, type PartitionIndex, type TopicName } from '@tidemark/core';
+import { isTopicName, MAX_INT32, type PartitionIndex, type TopicName } from '@tidemark/core';
 
 export interface PartitionName {
   readonly topic: TopicName;
@@ -19,7 +19,7 @@ export function parsePartitionName(name: string): PartitionName | undefined {
   const digits = name.slice(dash + 1);
   if (!isTopicName(topic) || !/^(0|[1-9][0-9]{0,9})$/.test(digits)) return undefined;
   const partition = Number(digits);
-  if (partition > 2 ** 31 - 1) return undefined;
+  if (partition > MAX_INT32) return undefined;
   return { topic, partition: partition as PartitionIndex };
 }
 

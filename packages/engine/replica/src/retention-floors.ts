@@ -11,6 +11,7 @@ import { integer, listOf, struct, uuid } from '@tidemark/codec';
 import type { MetadataImage } from '@tidemark/controller';
 import {
   isFailure,
+  MAX_INT32,
   OffsetSet,
   type BrokerId,
   type Clock,
@@ -82,8 +83,8 @@ const POLL_MS = 10;
 
 export const floorQueryCodec = struct<FloorQuery>({
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
-  leaderEpoch: integer<LeaderEpoch>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
+  leaderEpoch: integer<LeaderEpoch>(MAX_INT32),
 });
 const requestCodec = listOf(floorQueryCodec);
 /**

@@ -2,7 +2,7 @@
 // waits for no broker for longer than a second, even if the store hangs.
 
 import { integer, listOf, struct, text, type FieldCodec } from '@tidemark/codec';
-import { isFailure, type BrokerId } from '@tidemark/core';
+import { isFailure, MAX_INT32, type BrokerId } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, callPeer, type CallContext } from '@tidemark/replica';
 
@@ -40,8 +40,8 @@ const reportsCodec = listOf(
     activity: text as FieldCodec<TieringProblem['activity']>,
     topic: text,
     cause: text,
-    brokerId: integer<BrokerId>(2 ** 31 - 1),
-    count: integer<number>(2 ** 31 - 1),
+    brokerId: integer<BrokerId>(MAX_INT32),
+    count: integer<number>(MAX_INT32),
   }),
 );
 const CALL = {

@@ -3,6 +3,7 @@
 // or the next `append`. Keep the builder until the batch has been sent. Appending after `build` is allowed.
 
 import {
+  MAX_INT32,
   type BufferPool,
   invariant,
   type LeaderEpoch,
@@ -27,7 +28,7 @@ import { headersBytes, byteView, writeHeaders, type RecordHeader } from './recor
 import { varintBytes, varlongBytes, writeVarint, writeVarlong } from './varint.ts';
 
 /** The batch length field is an int32, so this is the upper bound for all limits. */
-const MAX_BATCH_BYTES = 2 ** 31 - 1;
+const MAX_BATCH_BYTES = MAX_INT32;
 const NO_HEADERS: readonly RecordHeader[] = [];
 
 export interface BatchBuilderOptions {

@@ -3,7 +3,7 @@
 // repeated, the last one counts.
 
 import { doublingRetryPolicy, parseQuantity, type RetryPolicy } from '@tidemark/config';
-import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
+import { decodeUtf8, encodeUtf8, MAX_INT32 } from '@tidemark/core';
 import type { RecordHeader } from './record-header.ts';
 
 export interface JobOptions {
@@ -35,7 +35,7 @@ export const JOB_REJECTION_HEADER = 'tidemark.job.rejection';
 
 export const MAX_JOB_NAME_BYTES = 256;
 export const MAX_JOB_ATTEMPTS = 100;
-export const MAX_JOB_REVISION = 2 ** 31 - 1;
+export const MAX_JOB_REVISION = MAX_INT32;
 /** The limit of a backoff and of a timeout: 7 days. */
 export const MAX_JOB_DURATION_MS = 7 * 24 * 3_600_000;
 /**

@@ -2,6 +2,7 @@
 // may have been lowered since, and differs between brokers. Contract: a batch that any value of that setting
 // has admitted can be read.
 
+import { MAX_INT32 } from '@tidemark/core';
 import type { CompressionCodec, Inflated } from './compression-type.ts';
 
 /**
@@ -9,7 +10,7 @@ import type { CompressionCodec, Inflated } from './compression-type.ts';
  * to its maximum. A codec may allocate up to the limit if the data does not declare its size, so a higher
  * limit is used only for a batch that needs it.
  */
-const LIMITS = [2 ** 26, 2 ** 28, 2 ** 30, 2 ** 31 - 1] as const;
+const LIMITS = [2 ** 26, 2 ** 28, 2 ** 30, MAX_INT32] as const;
 
 /** Decompresses the records of a stored batch. Fails with the errors of `CompressionCodec.decompress`. */
 export function decompressStored(codec: CompressionCodec, bytes: Uint8Array): Inflated {

@@ -1,5 +1,6 @@
 // Limits of a coordinator, with the names of Kafka's configs.
 
+import { MAX_INT32 } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
 
 export interface GroupSettings {
@@ -67,7 +68,7 @@ export const defaultGroupSettings: GroupSettings = {
   minSessionTimeoutMs: 6_000,
   maxSessionTimeoutMs: 1_800_000,
   initialRebalanceDelayMs: 3_000,
-  maxSize: 2 ** 31 - 1,
+  maxSize: MAX_INT32,
   offsetMetadataMaxBytes: 4_096,
   offsetsRetentionMs: 10_080 * 60_000,
   commitTimeoutMs: 5_000,
@@ -78,7 +79,7 @@ export const defaultGroupSettings: GroupSettings = {
   consumer: {
     sessionTimeoutMs: 45_000,
     heartbeatIntervalMs: 5_000,
-    maxSize: 2 ** 31 - 1,
+    maxSize: MAX_INT32,
     migrationPolicy: 'bidirectional',
   },
   share: { sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5_000, maxSize: 200 },

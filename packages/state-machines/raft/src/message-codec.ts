@@ -14,7 +14,7 @@ import {
   type FieldCodec,
   uuid,
 } from '@tidemark/codec';
-import { failure, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
+import { failure, MAX_INT32, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import type { Entry, EntryKind, LogPosition } from './entry.ts';
 import type { AppendRequest, AppendResponse, RaftMessage, SnapshotId } from './message.ts';
 import type { ReplicaKey } from './replica.ts';
@@ -23,7 +23,7 @@ import { decodeVoters, endpointCodec, nodeIdCodec, replicaCodec, votersCodec } f
 const MESSAGE_VERSION = 1;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);
-const termCodec = integer<Term>(2 ** 31 - 1);
+const termCodec = integer<Term>(MAX_INT32);
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const position = struct<LogPosition>({ endOffset: offsetCodec, term: termCodec });
 const snapshotId = struct<SnapshotId>({ endOffset: offsetCodec, term: termCodec });

@@ -11,7 +11,7 @@ import {
   uuid,
   type FieldCodec,
 } from '@tidemark/codec';
-import { failure, type Failure, type NodeId, type PeerEndpoint } from '@tidemark/core';
+import { failure, MAX_INT32, type Failure, type NodeId, type PeerEndpoint } from '@tidemark/core';
 import {
   isSameEndpoint,
   isSameReplica,
@@ -24,7 +24,7 @@ import {
 
 const VOTERS_VERSION = 1;
 
-export const nodeIdCodec = integer<NodeId>(2 ** 31 - 1);
+export const nodeIdCodec = integer<NodeId>(MAX_INT32);
 export const replicaCodec: FieldCodec<ReplicaKey> = struct<ReplicaKey>({
   nodeId: nodeIdCodec,
   directoryId: uuid<string>(),

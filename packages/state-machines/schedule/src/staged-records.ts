@@ -28,6 +28,7 @@ import { NO_LIMIT } from '@tidemark/config';
 import {
   failure,
   isFailure,
+  MAX_INT32,
   type Failure,
   type Offset,
   type ProducerId,
@@ -160,7 +161,7 @@ const payloadCodec = struct<Payload>({
   headers: listOf(struct<RecordHeader>({ key: text, value: nullable(byteString) })),
 });
 const stagedCodec = struct<Omit<StagedRecord, 'target'>>({
-  distance: integer<number>(2 ** 31 - 1),
+  distance: integer<number>(MAX_INT32),
   transactionOf: optional(integer<ProducerId>(Number.MAX_SAFE_INTEGER)),
   isDelay: flag,
   timeMs: integer<number>(Number.MAX_SAFE_INTEGER),

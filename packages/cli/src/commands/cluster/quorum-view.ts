@@ -1,5 +1,6 @@
 // Formats the controller quorum as text and parses references to voters. Pure functions.
 import type { NewVoter, QuorumDescription, QuorumReplicaInfo, VoterReference } from '@tidemark/client/admin';
+import { MAX_INT32 } from '@tidemark/core';
 import { usageFailure } from '../../exit.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
@@ -52,7 +53,7 @@ export function quorumView(quorum: QuorumDescription, wide: boolean): readonly s
   ];
 }
 
-const MAX_NODE_ID = 2 ** 31 - 1;
+const MAX_NODE_ID = MAX_INT32;
 
 export function parseNodeId(text: string): number {
   const id = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;

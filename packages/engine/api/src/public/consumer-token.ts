@@ -1,6 +1,7 @@
 // The token with which a consumer resumes, or acknowledges records in a transaction.
 
 import { integer, listOf, struct, text } from '@tidemark/codec';
+import { MAX_INT32 } from '@tidemark/core';
 import { tokenCodec } from './token-codec.ts';
 
 /**
@@ -30,7 +31,7 @@ export const consumerToken = tokenCodec(
     groupId: text,
     instanceId: text,
     memberId: text,
-    brokerId: integer(2 ** 31 - 1),
+    brokerId: integer(MAX_INT32),
     topics: listOf(struct<KnownTopic>({ nameHash: hash, idHash: hash })),
   }),
 );

@@ -2,9 +2,10 @@
 // token is bound to, so that its checksum covers that without making it longer.
 
 import { integer, optional, struct, text, uuid } from '@tidemark/codec';
+import { MAX_INT32 } from '@tidemark/core';
 import { tokenCodec } from './token-codec.ts';
 
-const int32 = integer<number>(2 ** 31 - 1);
+const int32 = integer<number>(MAX_INT32);
 const int53 = integer<number>(Number.MAX_SAFE_INTEGER);
 
 /**

@@ -8,6 +8,7 @@ import type { BoundGroup, TopicPosition } from '@tidemark/controller';
 import {
   failure,
   isFailure,
+  MAX_INT32,
   type BrokerId,
   type Failure,
   type PartitionIndex,
@@ -39,7 +40,7 @@ export interface TopicRange {
 const TIMEOUT_MS = 2_000;
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
-const partitionIndex = integer<PartitionIndex>(2 ** 31 - 1);
+const partitionIndex = integer<PartitionIndex>(MAX_INT32);
 const topicFields = { topicId: uuid<TopicId>(), imageOffset: count };
 const rangesRequest = struct({ ...topicFields, partitions: listOf(partitionIndex) });
 const logRange = struct({

@@ -6,7 +6,14 @@
 
 import { flag, integer, struct, uuid } from '@tidemark/codec';
 import type { OffsetReset } from '@tidemark/config';
-import { isFailure, type Failure, type PartitionIndex, type TimestampMs, type TopicId } from '@tidemark/core';
+import {
+  isFailure,
+  MAX_INT32,
+  type Failure,
+  type PartitionIndex,
+  type TimestampMs,
+  type TopicId,
+} from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, type BrokerCalls, type CallContext, type ReplicaManager } from '@tidemark/replica';
 
@@ -50,7 +57,7 @@ const BEGINNING = 0;
 
 const position = struct<Position>({
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   timestampMs: integer<TimestampMs>(Number.MAX_SAFE_INTEGER - 1, -1),
   isCommitted: flag,
 });

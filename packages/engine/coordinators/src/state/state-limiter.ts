@@ -4,7 +4,7 @@
 // limits sends nothing.
 import { PeriodicTask } from '@tidemark/async';
 import { exceedsMaxStringBytes, listOf, struct, type CodecValue, integer } from '@tidemark/codec';
-import { type BrokerId, confirmedTime, failure, type Failure, isFailure } from '@tidemark/core';
+import { MAX_INT32, type BrokerId, confirmedTime, failure, type Failure, isFailure } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { type BrokerCalls, brokerCalls, type CallContext } from '@tidemark/replica';
 import {
@@ -31,7 +31,7 @@ const COUNT_LIMITS = {
 } as const;
 
 const requestCodec = struct({
-  from: integer<BrokerId>(2 ** 31 - 1),
+  from: integer<BrokerId>(MAX_INT32),
   sizes: listOf(partitionSizeCodec),
 });
 const responseCodec = struct({ sizes: listOf(partitionSizeCodec), namespaces: listOf(usageCodec) });

@@ -7,6 +7,7 @@
 import { type CodecValue, integer, struct, uuid } from '@tidemark/codec';
 import { ImageSize, type MetadataImage, replicaBytes } from '@tidemark/controller';
 import {
+  MAX_INT32,
   type BrokerId,
   type Clock,
   failure,
@@ -26,7 +27,7 @@ import {
 
 export const partitionSizeCodec = struct({
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   sizeBytes: integer(Number.MAX_SAFE_INTEGER),
 });
 export type PartitionSize = CodecValue<typeof partitionSizeCodec>;

@@ -7,6 +7,7 @@ import {
   deadLetterTopicName,
   failure,
   isFailure,
+  MAX_INT32,
   type Failure,
   type Offset,
   type PartitionIndex,
@@ -39,7 +40,7 @@ type Stored = CodecValue<typeof storedCodec> | Failure;
 
 const position = {
   queue: text,
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   offset: integer<number>(Number.MAX_SAFE_INTEGER),
 };
 const jobCodec = struct(position);

@@ -18,7 +18,7 @@ import {
   type FieldCodec,
   type CodecValue,
 } from '@tidemark/codec';
-import type { PartitionIndex, TimestampMs, TopicId } from '@tidemark/core';
+import { MAX_INT32, type PartitionIndex, type TimestampMs, type TopicId } from '@tidemark/core';
 import { BatchBuilder, type RecordCursor } from '@tidemark/record';
 
 export interface ResendProducer {
@@ -36,7 +36,7 @@ const resolutionCodec = struct({
     topic: text,
     topicId: text,
     partition: whole,
-    leaderEpoch: integer<number>(2 ** 31 - 1, -1),
+    leaderEpoch: integer<number>(MAX_INT32, -1),
   }),
   /**
    * The offsets of the dead letters. The parallel list `recordOffsets` has the offsets of the original
@@ -53,7 +53,7 @@ const resolutionCodec = struct({
    * The partition to which copies are resent, if any. Leaders keep retrying that write until a `completion`
    * record follows.
    */
-  target: optional(struct({ topicId: uuid<TopicId>(), partition: integer<PartitionIndex>(2 ** 31 - 1) })),
+  target: optional(struct({ topicId: uuid<TopicId>(), partition: integer<PartitionIndex>(MAX_INT32) })),
 });
 /**
  * A completion marks a resend as done. `offset` is the offset of the control record that started the resend.

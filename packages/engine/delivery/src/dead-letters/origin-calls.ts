@@ -9,6 +9,7 @@ import type { TopicImage } from '@tidemark/controller';
 import {
   failure,
   isFailure,
+  MAX_INT32,
   type ErrorName,
   type Failure,
   type PartitionIndex,
@@ -35,9 +36,9 @@ const requestCodec = struct({
   type: integer<number>(TYPES.length - 1),
   groupId: text,
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   offsets: listOf(offsetCodec),
-  leaderEpoch: integer<number>(2 ** 31 - 1, -1),
+  leaderEpoch: integer<number>(MAX_INT32, -1),
 });
 const responseCodec = listOf(struct({ offset: offsetCodec, error: text, message: text }));
 type Request = CodecValue<typeof requestCodec>;

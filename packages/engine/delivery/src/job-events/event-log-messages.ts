@@ -13,19 +13,25 @@ import {
   type CodecValue,
   type FieldCodec,
 } from '@tidemark/codec';
-import { type LeaderEpoch, type PartitionIndex, type TimestampMs, type TopicId } from '@tidemark/core';
+import {
+  MAX_INT32,
+  type LeaderEpoch,
+  type PartitionIndex,
+  type TimestampMs,
+  type TopicId,
+} from '@tidemark/core';
 import { jobEventCodec, loggedChangeCodec, type JobTransaction } from '@tidemark/queue';
 import { BatchBuilder, writeUtf8, type RecordHeader } from '@tidemark/record';
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
-const epoch = integer<LeaderEpoch>(2 ** 31 - 1);
+const epoch = integer<LeaderEpoch>(MAX_INT32);
 
 /** Identifies the event log by its topic ID and by its leader epoch as known to the caller. */
 const log = struct({ topicId: uuid<TopicId>(), leaderEpoch: epoch });
 /** A partition with jobs, and the leader epoch in which the caller leads it. */
 const source = struct({
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   leaderEpoch: epoch,
 });
 export type EventSource = CodecValue<typeof source>;

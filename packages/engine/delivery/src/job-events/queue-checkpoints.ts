@@ -2,7 +2,13 @@
 
 import { settledWithin } from '@tidemark/async';
 import { integer, struct, text, uuid, type CodecValue } from '@tidemark/codec';
-import { jobEventsTopicName, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
+import {
+  jobEventsTopicName,
+  MAX_INT32,
+  type Failure,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
 import type { SharePartitionId } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
@@ -16,7 +22,7 @@ const offsetCodec = integer<number>(Number.MAX_SAFE_INTEGER);
 const checkpointCodec = struct({
   queue: text,
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   logId: uuid<TopicId>(),
   offset: offsetCodec,
 });

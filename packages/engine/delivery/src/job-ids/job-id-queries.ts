@@ -2,9 +2,9 @@
 
 import { flag, integer, listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';
-import type { TopicId } from '@tidemark/core';
+import { MAX_INT32, type TopicId } from '@tidemark/core';
 
-const index = integer<number>(2 ** 31 - 1, -1);
+const index = integer<number>(MAX_INT32, -1);
 const large = integer<number>(Number.MAX_SAFE_INTEGER - 1, -1);
 
 export const jobIdQueryCodec = struct({

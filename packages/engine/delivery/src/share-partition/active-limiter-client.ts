@@ -3,7 +3,7 @@
 
 import { integer, struct, text } from '@tidemark/codec';
 import { needsSlotCoordinator, type ShareStateCoordinator, type SlotRequest } from '@tidemark/coordinators';
-import { failure, isFailure, SHARE_STATE_TOPIC, type Failure } from '@tidemark/core';
+import { failure, isFailure, MAX_INT32, SHARE_STATE_TOPIC, type Failure } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
 import type { SlotSource } from './active-slots.ts';
@@ -24,7 +24,7 @@ const requestCodec = struct<SlotRequest>({
   leaderEpoch: whole,
   sequence: whole,
   keptCount: whole,
-  wantedCount: integer<number>(2 ** 31 - 1, -1),
+  wantedCount: integer<number>(MAX_INT32, -1),
   waitedMs: whole,
 });
 

@@ -10,7 +10,7 @@ import { PeriodicTask } from '@tidemark/async';
 import { integer, struct, text, uuid } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';
 import type { ShareStateCoordinator } from '@tidemark/coordinators';
-import type { Failure, PartitionIndex, TopicId } from '@tidemark/core';
+import { MAX_INT32, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
 import { shareStateKey, type PagedState, type SharePartitionId } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
 import { batchedCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
@@ -44,7 +44,7 @@ interface Activation {
 const codec = struct<SharePartitionId>({
   groupId: text,
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
 });
 
 export class ShareActivator {

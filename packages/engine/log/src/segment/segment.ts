@@ -2,7 +2,7 @@
 // queued writes. `mark` and `restore` revert it if those writes fail. The rules for rolls and index entries
 // are Kafka's (LogSegment.append, LogSegment.shouldRoll).
 
-import { invariant } from '@tidemark/core';
+import { invariant, MAX_INT32 } from '@tidemark/core';
 import type { FileLease } from '../disk/open-files.ts';
 import type { Checksum } from '../indexes/checksum.ts';
 import { SegmentIndexes, type IndexChecksums } from '../indexes/segment-indexes.ts';
@@ -11,9 +11,9 @@ import { TransactionIndex } from '../indexes/transaction-index.ts';
 import { segmentFileName } from '../disk/segment-files.ts';
 
 /** Index offsets are int32, relative to the base offset of the segment. */
-export const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
+export const MAX_RELATIVE_OFFSET = MAX_INT32;
 /** Index positions are int32. */
-export const MAX_SEGMENT_BYTES = 2 ** 31 - 1;
+export const MAX_SEGMENT_BYTES = MAX_INT32;
 
 export interface SegmentMark {
   readonly segment: Segment;

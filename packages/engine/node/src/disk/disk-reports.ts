@@ -3,7 +3,7 @@
 // expires unless it is repeated. Neither side touches its disk.
 
 import { FieldReader, FieldWriter, flag, integer, MalformedRecord, struct } from '@tidemark/codec';
-import { type Clock, type NodeId, TidemarkError } from '@tidemark/core';
+import { MAX_INT32, type Clock, type NodeId, TidemarkError } from '@tidemark/core';
 import { requestKinds, type PeerRequests } from '@tidemark/quorum';
 
 export interface DiskState {
@@ -27,7 +27,7 @@ export interface DiskReportsOptions {
   readonly onResponse: () => void;
 }
 
-const MAX_STALL_MS = 2 ** 31 - 1;
+const MAX_STALL_MS = MAX_INT32;
 const diskState = struct<DiskState>({
   stallMs: integer<number>(MAX_STALL_MS),
   isWithdrawn: flag,

@@ -11,6 +11,7 @@ import {
   type ResponseTo,
 } from '@tidemark/controller';
 import {
+  MAX_INT32,
   type Clock,
   failure,
   type Failure,
@@ -89,8 +90,8 @@ export const requestKinds = {
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);
-const nodeCodec = integer<number>(2 ** 31 - 1, -1);
-const termCodec = integer<Term>(2 ** 31 - 1);
+const nodeCodec = integer<number>(MAX_INT32, -1);
+const termCodec = integer<Term>(MAX_INT32);
 
 /**
  * Encodes a command that only the leader of `term` may execute. A delayed command must not be executed by a

@@ -2,7 +2,7 @@
 
 import { FieldReader, FieldWriter, integer, listOf, MalformedRecord, struct } from '@tidemark/codec';
 import type { UnresponsiveBroker } from '@tidemark/controller';
-import type { BrokerEpoch, BrokerId } from '@tidemark/core';
+import { MAX_INT32, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 
 export type ReachabilityMessage =
   | { readonly type: 'probe' }
@@ -19,7 +19,7 @@ const VERSION = 1;
 const TYPES = ['probe', 'response', 'report'] as const;
 const silentBrokers = listOf(
   struct<UnresponsiveBroker>({
-    brokerId: integer<BrokerId>(2 ** 31 - 1),
+    brokerId: integer<BrokerId>(MAX_INT32),
     brokerEpoch: integer<BrokerEpoch>(Number.MAX_SAFE_INTEGER - 1),
   }),
 );

@@ -6,6 +6,7 @@
 import {
   failure,
   invariant,
+  MAX_INT32,
   readInt16,
   writeInt16,
   type Failure,
@@ -105,7 +106,7 @@ function controlOf(batch: Uint8Array): Pick<Entry, 'kind' | 'payload'> | undefin
 }
 
 const RULES = {
-  maxBatchBytes: 2 ** 31 - 1,
+  maxBatchBytes: MAX_INT32,
   maxInflatedBytes: 0,
   codecs: noCodecs,
   origin: 'replica',

@@ -15,6 +15,7 @@ import {
 } from '@tidemark/codec';
 import {
   failure,
+  MAX_INT32,
   TidemarkError,
   type KeyValueEntry,
   type KeyValueIterator,
@@ -54,7 +55,7 @@ const IMAGE_STATE_KEY = Uint8Array.of(0x73);
 /** Key range of the image entries; see the controller's `imageEntries`. */
 const IMAGE_RANGE = { from: Uint8Array.of(0x69), to: Uint8Array.of(0x6a) } as const;
 
-const term = integer<Term>(2 ** 31 - 1);
+const term = integer<Term>(MAX_INT32);
 const hardStateCodec = struct<HardState>({ term, vote: optional(replicaCodec) });
 const imageStateCodec = struct<StoredImageInfo>({
   position: struct<LogPosition>({ endOffset: integer<Offset>(Number.MAX_SAFE_INTEGER), term }),

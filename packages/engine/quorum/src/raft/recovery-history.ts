@@ -3,7 +3,7 @@
 // which quorum it belongs to.
 
 import { integer, listOf, struct, uuid } from '@tidemark/codec';
-import type { Offset, Term } from '@tidemark/core';
+import { MAX_INT32, type Offset, type Term } from '@tidemark/core';
 import { isUpToDate, type LogPosition } from '@tidemark/raft';
 
 export interface QuorumRecovery {
@@ -44,7 +44,7 @@ export interface QuorumRecoveryState {
 export const NEVER_RECOVERED: QuorumRecoveryState = { recoveries: [], membership: 'member' };
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
-const term = integer<Term>(2 ** 31 - 1);
+const term = integer<Term>(MAX_INT32);
 export const recoveriesCodec = listOf(
   struct<QuorumRecovery>({
     id: uuid<string>(),

@@ -9,6 +9,7 @@ import { byteString, integer, struct, uuid, type Owner } from '@tidemark/codec';
 import {
   failure,
   isFailure,
+  MAX_INT32,
   type ErrorName,
   type Failure,
   type PartitionIndex,
@@ -81,7 +82,7 @@ const BATCH_ERRORS: ReadonlySet<ErrorName> = new Set([
 
 const codec = struct<AppendRequest>({
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   bytes: byteString,
 });
 

@@ -2,7 +2,14 @@
 // log is read at a time. A request never waits for that: the caller repeats it until there is a result.
 
 import { FieldReader, FieldWriter, integer, struct, uuid } from '@tidemark/codec';
-import type { BrokerId, Clock, NodeId, PartitionIndex, TopicId } from '@tidemark/core';
+import {
+  MAX_INT32,
+  type BrokerId,
+  type Clock,
+  type NodeId,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
 import { decodeOrReject, requestKinds, type PeerRequests } from '@tidemark/quorum';
 
@@ -31,7 +38,7 @@ const RESULT_VALID_MS = 60_000;
 
 const requestCodec = struct<VerifyRequest>({
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
 });
 
 export class ReplicaVerifier {

@@ -3,6 +3,7 @@
 // memory use would be unbounded. The table contains only settings that have an effect; kafka-settings.ts has
 // Kafka's other ones.
 
+import { MAX_INT32 } from '@tidemark/core';
 import type { Config } from '../config.ts';
 import { boolean, double, int, list, long, oneOf, string, type ConfigValue } from '../descriptor.ts';
 import { aliasSpecs } from '../kafka/alias-configs.ts';
@@ -365,7 +366,7 @@ const networkSpecs = {
     min: 1,
     doc: 'The maximum number of connections per listener. Additional connections are closed immediately.',
   }),
-  'max.connections.per.ip': int(2 ** 31 - 1, {
+  'max.connections.per.ip': int(MAX_INT32, {
     dynamic: true,
     min: 1,
     doc: 'The maximum number of connections from one IP address per listener. Additional connections are closed immediately.',

@@ -1,5 +1,6 @@
 // Broker settings for consumer groups, with Kafka's names and defaults.
 
+import { MAX_INT32 } from '@tidemark/core';
 import { int, long, oneOf } from '../descriptor.ts';
 
 const MIB = 1_048_576;
@@ -24,7 +25,7 @@ export const groupSpecs = {
     unit: 'ms',
     doc: 'How long the group coordinator collects changes for the next batch while the previous batch of `__consumer_offsets` is being replicated. If no batch is in progress, changes are written immediately. 0 disables the delay.',
   }),
-  'group.max.size': int(2 ** 31 - 1, {
+  'group.max.size': int(MAX_INT32, {
     min: 1,
     doc: 'The maximum number of members in a group.',
   }),
@@ -38,7 +39,7 @@ export const groupSpecs = {
     unit: 'ms',
     doc: 'How often members with the new group protocol (KIP-848) send heartbeats. The coordinator answers a heartbeat when the assignment of the member changes, and otherwise after this time, so that a longer interval does not delay a rebalance. Kafka clients cannot wait that long for a response: they send a heartbeat every 1.5 s, unless a longer interval is set explicitly, which delays their rebalances.',
   }),
-  'group.consumer.max.size': int(2 ** 31 - 1, {
+  'group.consumer.max.size': int(MAX_INT32, {
     min: 1,
     doc: 'The maximum number of members in a group with the new group protocol (KIP-848).',
   }),
@@ -73,7 +74,7 @@ export const groupSpecs = {
   }),
   'offsets.retention.check.interval.ms': long(600_000, {
     min: 1,
-    max: 2 ** 31 - 1,
+    max: MAX_INT32,
     unit: 'ms',
     doc: 'How often to remove expired offsets, and the scheduled records, share states and share groups of deleted topics.',
   }),

@@ -2,6 +2,7 @@
 // and the addresses are those of the PEER listeners. The setting has the initial voters only; later changes
 // are in the metadata log.
 
+import { MAX_INT32 } from '@tidemark/core';
 import { hostAndPort } from './listeners.ts';
 
 export interface ConfiguredVoter {
@@ -19,7 +20,7 @@ type ParsedVoter =
   | { readonly ok: false; readonly cause: string; readonly remedy: string };
 
 const SYNTAX = /^(\d{1,10})@(\[[0-9a-fA-F:.]+\]|[^:/@\s]+):(\d{1,5})$/;
-const MAX_NODE_ID = 2 ** 31 - 1;
+const MAX_NODE_ID = MAX_INT32;
 
 function parseVoter(text: string): ParsedVoter {
   const match = SYNTAX.exec(text);

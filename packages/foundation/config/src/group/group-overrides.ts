@@ -1,6 +1,7 @@
 // Settings of single groups, as in Kafka: overrides of broker settings, and settings that only groups have.
 // The settings belong to the group ID, so they can be set before the group exists and outlast its deletion.
 
+import { MAX_INT32 } from '@tidemark/core';
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from '../broker/broker-configs.ts';
 import { Config, configTable, type ConfigSetting } from '../config.ts';
 import {
@@ -137,7 +138,7 @@ const groupOnlySpecs = {
     ...ofGroup,
     own: true,
     min: 1,
-    max: 2 ** 31 - 1,
+    max: MAX_INT32,
     noLimit: -1,
     doc: 'How many records the members of a share group may have locked at the same time, over all members and partitions. -1: no limit.',
   }),

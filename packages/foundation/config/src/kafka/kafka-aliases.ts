@@ -1,6 +1,7 @@
 // Kafka's second names for some settings, partly in other units. An alias applies only if the main setting is
 // not set.
 
+import { MAX_INT32 } from '@tidemark/core';
 import type { BrokerConfig } from '../broker/broker-configs.ts';
 import type { ConfigSetting } from '../config.ts';
 import { NO_LIMIT } from '../no-limit.ts';
@@ -11,7 +12,7 @@ const HOUR_MS = 3_600_000;
 
 /** Rounded up, so that a tool that copies the value does not shorten the time. */
 const inUnits = (ms: number, unitMs: number): number =>
-  ms === NO_LIMIT ? -1 : Math.min(Math.ceil(ms / unitMs), 2 ** 31 - 1);
+  ms === NO_LIMIT ? -1 : Math.min(Math.ceil(ms / unitMs), MAX_INT32);
 
 /** Defaults of the aliases. An alias that is not set reports the effective value of its main setting. */
 export const aliasDefaults = {

@@ -1,11 +1,13 @@
 // Clock: the only source of time for PORTS packages. It combines a wall clock for timestamps and a monotonic
 // clock for timeouts.
 
+import { MAX_INT32 } from '../ids.ts';
+
 /**
  * The longest delay of a Node.js timer in milliseconds, just under 25 days. Clocks chain timers for longer
  * delays.
  */
-export const MAX_TIMER_MS = 2 ** 31 - 1;
+export const MAX_TIMER_MS = MAX_INT32;
 
 export interface Timer {
   /** Prevents the callback from running. Idempotent, and has no effect after the callback has run. */

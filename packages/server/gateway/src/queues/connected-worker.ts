@@ -13,7 +13,7 @@ import {
   type RemoteProcessing,
   type SuspendOptions,
 } from '@tidemark/client/internal';
-import { TidemarkError } from '@tidemark/core';
+import { MAX_INT32, TidemarkError } from '@tidemark/core';
 import type { WorkerStartOutput, WorkerUpdateOutput } from '@tidemark/messages';
 import { chargeClient, WORKED_PARTITION_BYTES } from '../client-memory.ts';
 import { invalidRequest } from '../invalid-request.ts';
@@ -73,7 +73,7 @@ export class ConnectedWorker {
     if (start.requestHold)
       this.#holdRequest = { heartbeatIntervalMs: start.liveness?.heartbeatIntervalMs ?? 0 };
     this.#maxProcessingMs =
-      fieldInRange('start.max_processing_ms', start.maxProcessingMs, 1, 2 ** 31 - 1) ?? HOUR_MS;
+      fieldInRange('start.max_processing_ms', start.maxProcessingMs, 1, MAX_INT32) ?? HOUR_MS;
     this.#resumeTimeoutMs = fieldInRange('start.resume_timeout_ms', start.resumeTimeoutMs, 1, HOUR_MS);
     this.#outbox = new WorkerOutbox(
       stream,

@@ -10,7 +10,7 @@ import {
   type Delivery,
   type KnownTopic,
 } from '@tidemark/api';
-import { parseStreamMember, TidemarkError } from '@tidemark/core';
+import { MAX_INT32, parseStreamMember, TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput, ConsumerPartitionOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
 import { parseMaxMessageBytes } from '../max-message-bytes.ts';
@@ -124,7 +124,7 @@ export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJ
 
 function parseIdentity(clusterId: string, join: ConsumeJoinOutput): ConsumerIdentity {
   const { group, member, resumeToken } = join;
-  const counted = fieldInRange('join.stream_number', join.streamNumber, 1, 2 ** 31 - 1);
+  const counted = fieldInRange('join.stream_number', join.streamNumber, 1, MAX_INT32);
   if (member.length > MAX_MEMBER_LENGTH)
     throw invalidRequest(`join.member has ${member.length} characters; use at most ${MAX_MEMBER_LENGTH}`);
   if (resumeToken.length === 0) {

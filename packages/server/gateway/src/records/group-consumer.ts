@@ -20,7 +20,7 @@ import {
   newMemberId,
   type CoordinatorCaller,
 } from '@tidemark/client/internal';
-import { DeadlineTimer, formatStreamMember, TidemarkError, type Clock } from '@tidemark/core';
+import { DeadlineTimer, formatStreamMember, MAX_INT32, TidemarkError, type Clock } from '@tidemark/core';
 import type { RecordAttempts, Trailer } from '@tidemark/grpc';
 import { errorDetail, type RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
@@ -74,7 +74,7 @@ const SKIPPED_COMMIT_MS = 1_000;
  * The coordinator's rebalance timeout is effectively disabled, because the coordinator cannot see whether the
  * client is making progress. `ProgressWatch` and `RevocationDeadline` end the wait instead.
  */
-const REBALANCE_TIMEOUT_MS = 2 ** 31 - 1;
+const REBALANCE_TIMEOUT_MS = MAX_INT32;
 /** A message has at most this many records, for each of which the consumer first reserves memory. */
 const MESSAGE_RECORDS = 2_000;
 const LEAVE_TIMEOUT_MS = 1_000;

@@ -6,7 +6,7 @@
 
 import type { BrokerContext, Caller } from '@tidemark/api';
 import { RetryTimer } from '@tidemark/async';
-import { isFailure, type PartitionIndex, type TidemarkError, type TopicId } from '@tidemark/core';
+import { isFailure, MAX_INT32, type PartitionIndex, type TidemarkError, type TopicId } from '@tidemark/core';
 import type { Partition, PartitionWatcher, PositionLimits, ReaderPosition } from '@tidemark/replica';
 import type { GatewayContext } from '../context.ts';
 import { RETRY_BACKOFF } from '../routed-calls.ts';
@@ -34,7 +34,7 @@ export interface SourceReader {
  * A waiting request brings at most this many bytes, for which no stream has reserved memory. If there are
  * more, it only reports that.
  */
-const POLL_LIMITS = { maxBytes: 64 * 1024, atLeastOne: false, earlierDownloads: 2 ** 31 - 1 };
+const POLL_LIMITS = { maxBytes: 64 * 1024, atLeastOne: false, earlierDownloads: MAX_INT32 };
 const POLL_WAIT_MS = 30_000;
 
 /** A request to the leader, with the readers that wait for it. */

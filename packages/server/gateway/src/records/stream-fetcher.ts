@@ -11,6 +11,7 @@ import {
   DeadlineTimer,
   errorTable,
   invariant,
+  MAX_INT32,
   TidemarkError,
   type Failure,
 } from '@tidemark/core';
@@ -280,7 +281,7 @@ export class StreamFetcher implements FeedOwner {
   #read(partition: PartitionFeed, maxBytes: number, reservedBytes: number): void {
     this.#due.delete(partition);
     const lease = new BufferLease();
-    const earlierDownloads = Math.min(2 ** 31 - 1, this.#downloads?.earlierDownloads(partition) ?? 0);
+    const earlierDownloads = Math.min(MAX_INT32, this.#downloads?.earlierDownloads(partition) ?? 0);
     const reading = partition.source.read(partition, { maxBytes, atLeastOne: true, earlierDownloads, lease });
     if (!(reading instanceof Promise)) {
       this.#receive(partition, reading, lease);

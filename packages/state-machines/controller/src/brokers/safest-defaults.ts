@@ -15,7 +15,7 @@ import {
   type BrokerConfig,
   type ConfigSetting,
 } from '@tidemark/config';
-import type { BrokerId } from '@tidemark/core';
+import { MAX_INT32, type BrokerId } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { DATA_DEFAULTS, settingOf, settingText, type DataDefault } from './broker-settings.ts';
 import { differsIn } from './fitness.ts';
@@ -124,7 +124,7 @@ const KEEPING_ALL: readonly (readonly [DataDefault, string])[] = [
   ['log.retention.bytes', String(NO_LIMIT)],
   ['log.cleanup.policy', ''],
   ['log.cleaner.delete.retention.ms', String(NO_LIMIT)],
-  ['offsets.retention.minutes', String(2 ** 31 - 1)],
+  ['offsets.retention.minutes', String(MAX_INT32)],
   ['flush.policy', 'ack'],
   ['unclean.leader.election.enable', 'false'],
 ];

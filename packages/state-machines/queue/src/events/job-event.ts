@@ -21,7 +21,7 @@ import {
   type CodecValue,
   type FieldCodec,
 } from '@tidemark/codec';
-import { failure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
+import { failure, MAX_INT32, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
 import { deadLetterReasons } from '../state/share-state.ts';
 
 /**
@@ -48,12 +48,12 @@ const common = {
    * to the queue.
    */
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   offset: count,
   /**
    * The leader epoch of the job's partition if the next leader has to replay this event, and otherwise -1.
    */
-  leaderEpoch: integer<number>(2 ** 31 - 1, -1),
+  leaderEpoch: integer<number>(MAX_INT32, -1),
   /** When the event has happened, by the clock of a broker. */
   timeMs: time,
   /** The timestamp of the job's record. 0 if it is unknown. */

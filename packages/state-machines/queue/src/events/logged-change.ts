@@ -15,7 +15,7 @@ import {
   type FieldCodec,
   type FieldWriter,
 } from '@tidemark/codec';
-import { failure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
+import { failure, MAX_INT32, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
 import type { ShareStateChange, StateBatch } from '../state/share-state.ts';
 import { buildStatePage, readPageBatches } from '../state/state-page.ts';
 
@@ -43,7 +43,7 @@ const batches: FieldCodec<readonly StateBatch[]> = {
 
 export const loggedChangeCodec = struct<LoggedChange>({
   topicId: uuid<TopicId>(),
-  partition: integer<PartitionIndex>(2 ** 31 - 1),
+  partition: integer<PartitionIndex>(MAX_INT32),
   leaderEpoch: count,
   stateEpoch: count,
   startOffset: count,

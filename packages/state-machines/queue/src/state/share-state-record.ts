@@ -4,6 +4,7 @@
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
   failure,
+  MAX_INT32,
   type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
@@ -138,7 +139,7 @@ const batches = array(batch);
 const completeCount = int32
   .map<number>(
     (count) => count,
-    (count) => Math.min(count, 2 ** 31 - 1),
+    (count) => Math.min(count, MAX_INT32),
   )
   .or(-1)
   .tagged(0);

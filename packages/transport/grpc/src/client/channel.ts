@@ -16,7 +16,7 @@ import {
   type ClientUnaryCall,
   type Interceptor,
 } from '@grpc/grpc-js';
-import { MAX_TIMER_MS, TidemarkError, VERSION, type Clock, type Timer } from '@tidemark/core';
+import { MAX_INT32, MAX_TIMER_MS, TidemarkError, VERSION, type Clock, type Timer } from '@tidemark/core';
 import { secureConnection, type TlsConnectionOptions } from '@tidemark/net';
 import { onClientSocket } from '../grpc-internals/client-sockets.ts';
 import { ConnectorCredentials } from '../grpc-internals/connector-credentials.ts';
@@ -92,7 +92,7 @@ function grpcOptions(options: ChannelOptions): Record<string, number | string> {
     'grpc.max_reconnect_backoff_ms': maxReconnectBackoffMs,
     // Responses have no size limit. A fetch limits its own response, but must always be able to receive its
     // first batch, however large the brokers allow a batch to be.
-    'grpc.max_receive_message_length': 2 ** 31 - 1,
+    'grpc.max_receive_message_length': MAX_INT32,
     'grpc.max_send_message_length': -1,
     'grpc-node.flow_control_window': options.flowControlWindowBytes ?? MIB,
     // In MiB. Includes data that waits to be sent, which the callers limit with their windows.

@@ -2,7 +2,7 @@
 // with a retry pushback.
 
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import type { ThrottledError } from '@tidemark/core';
+import { MAX_INT32, type ThrottledError } from '@tidemark/core';
 import type { PeerConnection } from '@tidemark/net';
 import type { CallStatus } from '../grpc-internals/server-call.ts';
 import { REFUSALS, type ArrivingCall, type CallTurns } from './call-gate.ts';
@@ -21,7 +21,7 @@ export const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = {
  * grpc-js converts a timeout to a 32-bit number of milliseconds, so one of 30 days would expire immediately.
  * A call with a longer timeout is served without a deadline. Its client still cancels it in time.
  */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+const MAX_TIMEOUT_MS = MAX_INT32;
 /** A timeout in a header has at most eight digits. */
 const MAX_TIMEOUT_DIGITS = 99_999_999;
 

@@ -3,6 +3,7 @@
 // port that is bound and known before the services are ready.
 
 import { NodeMemory } from '@tidemark/async';
+import { MAX_INT32 } from '@tidemark/core';
 import {
   type TlsMaterial,
   ConnectionAcceptor,
@@ -20,7 +21,7 @@ export type GrpcLimits = ConnectionLimits & CallLimits;
 export const defaultGrpcLimits: GrpcLimits = {
   maxRequestBytes: 100 * 1024 * 1024,
   maxConnections: 10_000,
-  maxConnectionsPerIp: 2 ** 31 - 1,
+  maxConnectionsPerIp: MAX_INT32,
   maxDescriptor: Infinity,
   beginTimeoutMs: 10_000,
   maxStreamsPerConnection: 1_000,

@@ -3,7 +3,7 @@
 // yet.
 
 import { SilenceTimer } from '@tidemark/async';
-import type { Clock } from '@tidemark/core';
+import { MAX_INT32, type Clock } from '@tidemark/core';
 import { watchReads } from '../socket-reads.ts';
 
 export interface KeepaliveLimits {
@@ -32,7 +32,7 @@ interface ByteCounts {
 }
 
 /** A peer that announces this window does not use the flow control of HTTP/2 (RFC 9113, section 5.2.2). */
-const UNLIMITED_WINDOW_BYTES = 2 ** 31 - 1;
+const UNLIMITED_WINDOW_BYTES = MAX_INT32;
 /** More than the pings and heartbeats of an idle connection. */
 const MIN_BACKLOG_BYTES = 1024;
 /** A check is delayed to the next of this many times in each timeout, so that connections share wake-ups. */

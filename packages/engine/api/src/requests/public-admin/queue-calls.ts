@@ -3,7 +3,7 @@
 
 import { queueFieldOf } from '@tidemark/config';
 import { queueNotFound } from '@tidemark/controller';
-import { TidemarkError } from '@tidemark/core';
+import { MAX_INT32, TidemarkError } from '@tidemark/core';
 import type {
   AlterQueueRequestOutput,
   AlterQueueResponse,
@@ -120,7 +120,7 @@ function withOptionFields<Result extends { readonly error?: ErrorDetail | null }
 }
 
 function requireAtLeast(field: string, declared: number, actual: number): void {
-  if (fieldInRange(field, declared, 1, 2 ** 31 - 1) === undefined || declared <= actual) return;
+  if (fieldInRange(field, declared, 1, MAX_INT32) === undefined || declared <= actual) return;
   const text = `${field} is ${declared}, but the queue exists with ${actual}; raise that first, or leave the field at 0`;
   throw new TidemarkError('POLICY_VIOLATION', text);
 }
