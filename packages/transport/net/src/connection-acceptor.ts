@@ -4,6 +4,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { countAcceptedConnection } from './pending-connections.ts';
 import { TlsAcceptor, type ClientAuth, type TlsAcceptorOptions } from './security/tls-acceptor.ts';
 import type { TlsMaterial } from './security/tls-material.ts';
 
@@ -59,6 +60,11 @@ type OnConnection = (socket: Socket, peer: PeerConnection) => void;
  */
 export type ConnectionThrottle = (remoteAddress: string) => number;
 
+/**
+ * How many connections may wait in the kernel, unless `net.core.somaxconn` is lower. A client whose connection
+ * finds no room tries again only after a second. Node's default of 511 is too low for a burst.
+ */
+const BACKLOG = 4_096;
 /** Time that a connection waits for `serve`, in ms. */
 const EARLY_MS = 300;
 /** Timeout for the TLS handshake, in ms. */
@@ -125,7 +131,7 @@ export class ConnectionAcceptor {
     return new Promise((resolve, reject) => {
       server.once('error', reject);
       // `exclusive` prevents a second process from sharing the port. It must fail instead.
-      server.listen({ host, port, exclusive: true }, () => {
+      server.listen({ host, port, exclusive: true, backlog: BACKLOG }, () => {
         server.removeListener('error', reject);
         server.on('error', onNotAccepted);
         resolve((server.address() as AddressInfo).port);
@@ -156,6 +162,7 @@ export class ConnectionAcceptor {
   }
 
   #accept(socket: Socket): void {
+    countAcceptedConnection();
     if (!this.#hasDescriptors(socket) || !this.#mayConnect(socket)) {
       socket.destroy();
       return;
