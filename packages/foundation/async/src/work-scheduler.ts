@@ -104,6 +104,12 @@ export interface Flow {
 export interface RefusableCall {
   /** The time until the caller's deadline, in ms. It is Infinity if there is none. */
   readonly timeoutMs: number;
+  /**
+   * True if the connection can bring no other call while this one waits. A wait then slows the client down at
+   * no cost, whereas a refusal frees the connection for the next call. So such a call is refused after
+   * its own wait of `MAX_QUEUE_MS`, and not for the age of the queue.
+   */
+  readonly blocksConnection?: boolean;
   start(waitedMs: number): void;
   refuse(): void;
 }
@@ -254,10 +260,15 @@ export class WorkScheduler {
       call.start(0);
       return;
     }
-    if (this.#isFull(flow, priority, call.timeoutMs)) this.refuse(flow, call);
+    const { timeoutMs, blocksConnection = false } = call;
+    const own = this.#waiting.find(groupOf(flow.owner, priority))?.find(flow.owner)?.find(priority);
+    const isHeavy = own !== undefined && own.length >= MIN_REFUSED_QUEUE;
+    const maxAgeMs = blocksConnection ? Infinity : Math.min(MAX_QUEUE_MS, timeoutMs * QUEUE_PART);
+    const maxWaitMs = Math.min(timeoutMs * WAIT_PART, blocksConnection && isHeavy ? MAX_QUEUE_MS : Infinity);
+    if (isHeavy && this.#isFull(flow, priority, own, maxAgeMs)) this.refuse(flow, call);
     else {
       this.enqueue(flow, priority, (waitedMs) => {
-        if (waitedMs > call.timeoutMs * WAIT_PART) this.refuse(flow, call);
+        if (waitedMs > maxWaitMs) this.refuse(flow, call);
         else call.start(waitedMs);
       });
     }
@@ -280,15 +291,12 @@ export class WorkScheduler {
     call.refuse();
   }
 
-  #isFull({ owner, lane }: Flow, priority: Priority, timeoutMs: number): boolean {
-    const group = this.#waiting.find(groupOf(owner, priority));
-    const own = group?.find(owner)?.find(priority);
-    if (own === undefined || own.length < MIN_REFUSED_QUEUE) return false;
+  #isFull({ owner, lane }: Flow, priority: Priority, own: FairQueue<Work>, maxAgeMs: number): boolean {
+    const group = this.#waiting.find(groupOf(owner, priority))!;
     const oldest = own.find(lane)?.first;
     // A lane without waiting work gets more room, but not without limit, because clients can make up lanes.
-    const maxLength = ((oldest === undefined ? 2 : 1) * MAX_WAITING) / group!.branchCount;
+    const maxLength = ((oldest === undefined ? 2 : 1) * MAX_WAITING) / group.branchCount;
     if (this.#waiting.length >= MAX_WAITING && own.length >= maxLength) return true;
-    const maxAgeMs = Math.min(MAX_QUEUE_MS, timeoutMs * QUEUE_PART);
     return oldest !== undefined && this.#clock.monotonicMs() - oldest.sinceMs > maxAgeMs;
   }
 

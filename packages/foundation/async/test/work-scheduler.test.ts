@@ -260,6 +260,28 @@ describe('the work scheduler', () => {
     expect([scheduler.waitingCount, count(refused, 'other')]).to.deep.equal([4_097, 0]);
   });
 
+  it('lets a call that blocks its connection join an old queue, and refuses it only after its own wait', () => {
+    const blocking = (from: Flow, name: string): void => {
+      const refuse = () => refused.push(name);
+      scheduler.admit(from, 'new', {
+        timeoutMs: 30_000,
+        blocksConnection: true,
+        start: work(name, 0),
+        refuse,
+      });
+    };
+    call(HEAVY, TURN_MS);
+    for (let at = 0; at < 16; at++) call(HEAVY, 0);
+    blocking(HEAVY, 'old');
+    blocking(LIGHT, 'light');
+    nowMs += MAX_QUEUE_MS + 1;
+    blocking(HEAVY, 'new');
+    expect(refused).to.deep.equal([]);
+    drain();
+    expect(refused).to.deep.equal(['old']);
+    expect(started).to.include.members(['light', 'new']);
+  });
+
   it('limits an owner that uses a new lane for each call, and admits the others meanwhile', () => {
     call(HEAVY, TURN_MS);
     for (let lane = 0; lane < 20_000; lane++) call(flow('heavy', lane), 0);

@@ -37,7 +37,6 @@ export class ServedRequest implements ArrivingCall, BodyListener, ExchangeListen
   readonly headers;
   readonly connection;
   readonly session;
-  readonly isMultiplexed;
   readonly responsePart;
   path = '';
   timeoutMs = DEFAULT_TIMEOUT_MS;
@@ -62,7 +61,6 @@ export class ServedRequest implements ArrivingCall, BodyListener, ExchangeListen
     this.headers = exchange.headers;
     this.connection = exchange.connection;
     this.session = exchange.session;
-    this.isMultiplexed = exchange.isMultiplexed;
     this.responsePart = exchange.responsePart;
     this.#context = context;
     this.#exchange = exchange;

@@ -23,6 +23,27 @@ for (const version of HTTP_VERSIONS) {
     }
     afterEach(() => server.stop());
 
+    /**
+     * Lets 16 requests wait for over a second, and makes `count` more with `late`. Returns the statuses of the
+     * former, and the result of `late`. HTTP/2 is refused behind an old queue, and HTTP/1.1 after its own wait.
+     */
+    async function overload<T>(
+      early: () => Promise<{ status: number }>,
+      late: () => Promise<T>,
+      count: number,
+    ) {
+      const { scheduler, loop } = server;
+      await client.post(RECORDS, 'first');
+      const waiting = Array.from({ length: 16 }, early);
+      await until(() => scheduler.waitingCount === 16);
+      server.nowMs += 1_001;
+      const result = late();
+      await until(() => scheduler.waitingCount + scheduler.totals.refusedCount === 16 + count);
+      server.nowMs += 1_001;
+      while (!loop.isIdle) await loop.turn();
+      return [(await Promise.all(waiting)).map(({ status }) => status), await result] as const;
+    }
+
     const failWith = (name: ErrorName) => {
       server.onWrite = (write) => write.fail(new TidemarkError(name, 'the cause'));
       return client.post(RECORDS, 'a');
@@ -105,21 +126,23 @@ for (const version of HTTP_VERSIONS) {
 
     it('are 429 if the gate refuses a write, which no handler then sees', async () => {
       await start({ isBusy: true });
-      await client.post(RECORDS, 'first');
-      const waiting = Array.from({ length: 16 }, () => client.post(RECORDS, 'waiting'));
-      await until(() => server.scheduler.waitingCount === 16);
-      server.nowMs += 1_001;
-      const { status, headers, json } = await client.post(RECORDS, 'refused');
+      const [waiting, [refused, refusedCall]] = await overload(
+        () => client.post(RECORDS, 'waiting'),
+        () =>
+          Promise.all([
+            client.post(RECORDS, 'refused'),
+            client.call('RecordService/ProduceRecords', PRODUCE),
+          ]),
+        2,
+      );
+      const { status, headers, json } = refused;
       expect([status, headers['retry-after'], json.name]).to.deep.equal([
         429,
         '1',
         'THROTTLING_QUOTA_EXCEEDED',
       ]);
-      expect((await client.call('RecordService/ProduceRecords', PRODUCE)).json.code).to.equal(
-        'resource_exhausted',
-      );
-      while (!server.loop.isIdle) await server.loop.turn();
-      expect((await Promise.all(waiting)).map((each) => each.status)).to.deep.equal(Array(16).fill(200));
+      expect(refusedCall.json.code).to.equal('resource_exhausted');
+      expect(waiting).to.deep.equal(Array(16).fill(200));
       expect(server.writes.map(({ value }) => value)).not.to.include('refused');
     });
 
@@ -140,16 +163,12 @@ for (const version of HTTP_VERSIONS) {
 
       it('are 200 with a retry if the gate refuses it', async () => {
         await start({ isBusy: true });
-        await client.post(RECORDS, 'first');
         server.onRead = (read) => read.fail(new TidemarkError('OFFSET_OUT_OF_RANGE'));
-        const waiting = Array.from({ length: 16 }, () => client.request(RECORDS));
-        await until(() => server.scheduler.waitingCount === 16);
-        server.nowMs += 1_001;
-        const { status, text } = await client.request(RECORDS);
+        const read = () => client.request(RECORDS);
+        const [waiting, { status, text }] = await overload(read, read, 1);
         expect(status).to.equal(200);
         expect(text).to.match(/^retry: \d+\nevent: error\ndata: .*overloaded/);
-        while (!server.loop.isIdle) await server.loop.turn();
-        expect((await Promise.all(waiting)).map((each) => each.status)).to.deep.equal(Array(16).fill(400));
+        expect(waiting).to.deep.equal(Array(16).fill(400));
       });
 
       it('are 200 with the ID of the last sent event if the node has no memory for the next one', async () => {

@@ -13,10 +13,7 @@ export interface ExchangeListener {
   onClose(): void;
 }
 
-export interface Exchange extends Pick<
-  ArrivingCall,
-  'connection' | 'isMultiplexed' | 'responsePart' | 'session'
-> {
+export interface Exchange extends Pick<ArrivingCall, 'connection' | 'responsePart' | 'session'> {
   readonly method: string;
   /** The path with the query. Like the values of headers, it has one character for each byte. */
   readonly target: string;
@@ -33,7 +30,7 @@ export interface Exchange extends Pick<
   listen(listener: ExchangeListener): void;
   /** Asks for the body if the client waits for that. A body that is not read is discarded. */
   openBody(): Readable;
-  /** Calls `start` when the connection's earlier requests have ended, and the gate does not hold it. */
+  /** Calls `start` when the connection's earlier requests have ended. */
   whenNext(start: () => void): void;
   writeHead(status: number, headers: OutgoingHttpHeaders): void;
   /** `written` is called in the order of the writes, unless the write fails. */

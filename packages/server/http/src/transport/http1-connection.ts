@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { demandOrEnd, RESERVED_PARTS, type MemoryAccount, type NodeMemory } from '@tidemark/async';
 import type { TidemarkError } from '@tidemark/core';
-import { chargeConnection, STATUS_MS, streamBytes, type HeldSession } from '@tidemark/grpc';
+import { chargeConnection, STATUS_MS, streamBytes } from '@tidemark/grpc';
 import { normalizeIpAddress, TlsMemory, type PeerConnection } from '@tidemark/net';
 import { HttpError, invalidRequest, quoted } from '../errors.ts';
 import type { Exchange, ExchangeListener } from './exchange.ts';
@@ -21,7 +21,7 @@ export const MAX_HEADER_COUNT = 100;
  */
 const INCOMPLETE_HEADERS_BYTES = MAX_HEADER_BYTES + 2 * 1024;
 
-export class Http1Connection implements HeldSession {
+export class Http1Connection {
   readonly socket: Socket;
   readonly peer: PeerConnection;
   /** The open exchanges, oldest first. */
@@ -30,7 +30,6 @@ export class Http1Connection implements HeldSession {
   readonly #lingerMs: number;
   #linger: NodeJS.Timeout | undefined;
   #hasOwner = false;
-  #isHeld = false;
   #isDraining = false;
 
   /**
@@ -71,12 +70,6 @@ export class Http1Connection implements HeldSession {
     return this.socket.writable && this.#exchanges.every((each) => each.isArriving);
   }
 
-  /** The gate holds a connection by allowing it no streams. */
-  settings({ maxConcurrentStreams }: { readonly maxConcurrentStreams: number }): void {
-    this.#isHeld = maxConcurrentStreams === 0;
-    this.advance();
-  }
-
   /** Returns undefined if the connection was closed instead. */
   open(request: IncomingMessage, response: ServerResponse, expectsContinue: boolean): Exchange | undefined {
     if (this.#exchanges.length >= MAX_PIPELINED) this.abort();
@@ -94,7 +87,7 @@ export class Http1Connection implements HeldSession {
 
   /** Starts the oldest request, if it is ready. */
   advance(): void {
-    if (!this.#isHeld && this.socket.writable) this.#exchanges[0]?.startIfReady();
+    if (this.socket.writable) this.#exchanges[0]?.startIfReady();
   }
 
   drain(): void {
@@ -136,11 +129,9 @@ class Http1Exchange implements Exchange {
   readonly headers;
   readonly error;
   readonly connection;
-  readonly session;
+  readonly session = undefined;
   readonly memory;
-  readonly isMultiplexed = false;
-  /** A response is written to the socket at once. */
-  readonly responsePart = 1 / 4;
+  readonly #carrier: Http1Connection;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #expectsContinue: boolean;
@@ -149,7 +140,7 @@ class Http1Exchange implements Exchange {
   #isClosed = false;
 
   constructor(
-    session: Http1Connection,
+    carrier: Http1Connection,
     account: MemoryAccount,
     request: IncomingMessage,
     response: ServerResponse,
@@ -160,8 +151,8 @@ class Http1Exchange implements Exchange {
     this.host = request.headers.host;
     this.headers = request.headers;
     this.error = misreadRequest(request);
-    this.connection = session.peer;
-    this.session = session;
+    this.connection = carrier.peer;
+    this.#carrier = carrier;
     this.memory = account.open({ end: (error) => this.#endForMemory(error) });
     this.#request = request;
     this.#response = response;
@@ -169,7 +160,7 @@ class Http1Exchange implements Exchange {
   }
 
   get isClosed(): boolean {
-    return this.#isClosed || this.session.destroyed;
+    return this.#isClosed || this.#carrier.destroyed;
   }
 
   /** True if the request is incomplete, so that it has not started, and has no response yet. */
@@ -188,7 +179,7 @@ class Http1Exchange implements Exchange {
 
   whenNext(start: () => void): void {
     this.#start = start;
-    this.session.advance();
+    this.#carrier.advance();
   }
 
   startIfReady(): void {
@@ -198,7 +189,7 @@ class Http1Exchange implements Exchange {
   }
 
   writeHead(status: number, headers: OutgoingHttpHeaders): void {
-    if (this.session.isDraining) this.#response.shouldKeepAlive = false;
+    if (this.#carrier.isDraining) this.#response.shouldKeepAlive = false;
     this.#response.writeHead(status, headers);
   }
 
@@ -211,7 +202,7 @@ class Http1Exchange implements Exchange {
   }
 
   abort(): void {
-    this.session.abort();
+    this.#carrier.abort();
   }
 
   close(): void {

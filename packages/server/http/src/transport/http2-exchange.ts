@@ -17,7 +17,6 @@ export class Http2Exchange implements Exchange {
   readonly connection;
   readonly session;
   readonly memory;
-  readonly isMultiplexed = true;
   /** Unlike a gRPC call, a request is parsed and its body is read before it can be refused. */
   readonly responsePart = 1 / 10;
   readonly #stream: ServerHttp2Stream;

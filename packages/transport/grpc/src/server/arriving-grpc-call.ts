@@ -43,7 +43,6 @@ export class ArrivingGrpcCall implements ArrivingCall {
   readonly headers;
   readonly connection;
   readonly session;
-  readonly isMultiplexed = true;
   readonly timeoutMs;
   readonly responsePart = 1 / 7;
   readonly #stream: ServerHttp2Stream;

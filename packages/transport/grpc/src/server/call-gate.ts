@@ -20,6 +20,7 @@ import { CLIENT_ID_HEADER } from '../client/index.ts';
 import { nodeClock } from '../client/node-clock.ts';
 import { isPublicPath } from '../service-codecs.ts';
 import type { HeldConnections, HeldSession } from './held-connections.ts';
+import { LateRefusals } from './late-refusals.ts';
 
 export interface CallScheduling {
   readonly scheduler: WorkScheduler;
@@ -38,19 +39,20 @@ export interface ArrivingCall {
   readonly path: string;
   readonly headers: IncomingHttpHeaders;
   readonly connection: PeerConnection;
-  /** The means to keep the connection from bringing further calls. */
-  readonly session: HeldSession;
-  /** False if the connection carries one call at a time, so that a client needs many connections. */
-  readonly isMultiplexed: boolean;
+  /**
+   * The means to keep the connection from bringing further calls. It is undefined if the connection carries one
+   * call at a time, so that a client needs many connections.
+   */
+  readonly session: HeldSession | undefined;
   /** The time until the caller's deadline, in ms, or Infinity. */
   readonly timeoutMs: number;
   /** True if the call can no longer get a response. */
   readonly isClosed: boolean;
   /**
    * `refuse` takes about this part (0 to 1) of the time of a refusal. Node spends the rest on parsing and
-   * closing the call, where it cannot be measured.
+   * closing the call, where it cannot be measured. It matters only with a `session`, and is 1 by default.
    */
-  readonly responsePart: number;
+  readonly responsePart?: number | undefined;
   refuse(error: ThrottledError): void;
   /** If there is an `onEnd`, it must be called exactly once, when the call has ended. */
   start(turns: CallTurns, waitedMs: number, onEnd: ((hasSucceeded: boolean) => void) | undefined): void;
@@ -135,6 +137,7 @@ export class CallGate {
   readonly scheduler: WorkScheduler;
   readonly #scheduling: CallScheduling;
   readonly #held: HeldConnections;
+  readonly #late: LateRefusals;
   readonly #clock: Clock;
   readonly #methods = new Map<string, GatedMethod>();
   readonly #connectionIds = new WeakMap<PeerConnection, number>();
@@ -148,6 +151,7 @@ export class CallGate {
     clock: Clock = nodeClock,
   ) {
     this.#held = held;
+    this.#late = new LateRefusals(clock);
     this.#clock = clock;
     this.scheduler = scheduling.scheduler;
     this.#scheduling = scheduling;
@@ -161,26 +165,25 @@ export class CallGate {
 
   /** Starts the call when it has its turn, unless it is refused or closed before. */
   accept(call: ArrivingCall): void {
-    const { session, timeoutMs } = call;
+    const { connection, session, timeoutMs } = call;
     const { priority, hasUrgentRequests, limits } = this.#methods.get(call.path) ?? UNKNOWN_METHOD;
     const flow = this.#scheduling.forwardedFlow?.(call.headers) ?? this.#flowOf(call);
-    const refuse = (): void => {
-      if (call.isClosed) return;
-      const startMs = this.#clock.monotonicMs();
-      call.refuse(this.nextRefusal());
-      const usedMs = (this.#clock.monotonicMs() - startMs) / call.responsePart;
-      this.#held.onRefused(session, usedMs, priority === 'urgent');
-    };
+    const isUrgent = priority === 'urgent';
     const start = (waitedMs: number): void => {
       if (call.isClosed) return;
       const onEnd = limits?.start(flow, timeoutMs);
-      this.#held.onStarted(waitedMs);
+      if (session !== undefined) this.#held.onStarted(waitedMs);
       call.start(new CallTurns(this, flow, hasUrgentRequests), waitedMs, onEnd);
     };
-    this.#held.onArrived(session, priority === 'urgent');
-    const isStale = timeoutMs < Infinity && priority !== 'urgent' && this.#held.sendsBacklog(session);
+    const refuse =
+      session === undefined
+        ? this.#late.onArrived(connection, timeoutMs, () => call.isClosed || call.refuse(this.nextRefusal()))
+        : () => this.#refuseAndCount(call, session, isUrgent);
+    if (session !== undefined) this.#held.onArrived(session, isUrgent);
+    const isStale =
+      timeoutMs < Infinity && !isUrgent && session !== undefined && this.#held.sendsBacklog(session);
     if (isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
-    else this.admit(flow, priority, { timeoutMs, start, refuse });
+    else this.admit(flow, priority, { timeoutMs, blocksConnection: session === undefined, start, refuse });
   }
 
   /** Starts a call or its request now or later. It may be refused, unless another node has forwarded it. */
@@ -195,14 +198,22 @@ export class CallGate {
     return REFUSALS[this.#refusalCount++ % REFUSALS.length]!;
   }
 
+  #refuseAndCount(call: ArrivingCall, session: HeldSession, isUrgent: boolean): void {
+    if (call.isClosed) return;
+    const startMs = this.#clock.monotonicMs();
+    call.refuse(this.nextRefusal());
+    const usedMs = (this.#clock.monotonicMs() - startMs) / (call.responsePart ?? 1);
+    this.#held.onRefused(session, usedMs, isUrgent);
+  }
+
   /**
    * The owner is that of the connection's latest call, because this call is not authenticated yet. A proxy
    * sends the calls of many clients over one connection, so the headers that tell them apart select a lane.
    * The scheduler limits each owner's waiting calls, however many lanes its headers make up.
    */
-  #flowOf({ connection, headers, isMultiplexed }: ArrivingCall): Flow {
+  #flowOf({ connection, headers, session }: ArrivingCall): Flow {
     // A lane may always run one call, so connections with one call each would escape the concurrency limit.
-    const id = isMultiplexed ? this.#idOf(connection) : connection.remoteAddress;
+    const id = session === undefined ? connection.remoteAddress : this.#idOf(connection);
     const { authorization = '', [CLIENT_ID_HEADER]: clientId = '', 'x-forwarded-for': hosts = '' } = headers;
     return {
       owner: connection.owner ?? normalizeIpAddress(connection.remoteAddress),

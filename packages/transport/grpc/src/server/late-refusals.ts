@@ -1,0 +1,49 @@
+// Limits the refusals on connections that carry one call at a time, as those of HTTP/1.1 do.
+//
+// Holding such a connection, as `HeldConnections` does, would not help: its call would miss its deadline, and
+// the client would open another connection. But the connection cannot bring a call before the previous one has
+// its response, so a late response slows the client down.
+//
+// Contract: the first `PROMPT_REFUSALS` of each `REFUSAL_WINDOW_MS` are sent at once. The others are sent later,
+// but before the deadlines of their calls, so that the client learns that nothing was done.
+
+import type { Clock } from '@tidemark/core';
+
+export const REFUSAL_WINDOW_MS = 100;
+export const PROMPT_REFUSALS = 20;
+/** The rest of the timeout is left for the call's way to the node, and for the way back. */
+const TIMEOUT_PART = 3 / 4;
+/** This limit is for the many HTTP clients that do not send their timeout. */
+export const MAX_REFUSAL_DELAY_MS = 2_000;
+
+export class LateRefusals {
+  readonly #clock: Clock;
+  readonly #usedConnections = new WeakSet<object>();
+  #windowEndMs = -Infinity;
+  #windowCount = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Call this when a call arrives, with its timeout, which may be Infinity. Returns a function that calls
+   * `refuse` at once or later.
+   */
+  onArrived(connection: object, timeoutMs: number, refuse: () => void): () => void {
+    // The first call of a connection has also waited in the kernel, so its time may be nearly up.
+    const maxDelayMs = this.#usedConnections.has(connection)
+      ? Math.min(timeoutMs * TIMEOUT_PART, MAX_REFUSAL_DELAY_MS)
+      : 0;
+    this.#usedConnections.add(connection);
+    const latestMs = this.#clock.monotonicMs() + maxDelayMs;
+    return () => this.#send(latestMs, refuse);
+  }
+
+  #send(latestMs: number, refuse: () => void): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#windowEndMs) [this.#windowEndMs, this.#windowCount] = [nowMs + REFUSAL_WINDOW_MS, 0];
+    if (++this.#windowCount <= PROMPT_REFUSALS || latestMs <= nowMs) refuse();
+    else this.#clock.setTimer(Math.ceil(latestMs - nowMs), refuse);
+  }
+}

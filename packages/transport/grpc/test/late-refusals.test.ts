@@ -1,0 +1,53 @@
+import { expect } from 'chai';
+import { SimClock } from '@tidemark/simulation';
+import {
+  LateRefusals,
+  MAX_REFUSAL_DELAY_MS,
+  PROMPT_REFUSALS,
+  REFUSAL_WINDOW_MS,
+} from '../src/server/late-refusals.ts';
+
+describe('the refusals on connections with one call at a time', () => {
+  const USED = {};
+  let clock: SimClock;
+  let late: LateRefusals;
+  /** Each refusal's time since the arrival of its call. */
+  let delaysMs: number[];
+
+  function arrive(timeoutMs: number, connection: object = USED): () => void {
+    const arrivedMs = clock.monotonicMs();
+    return late.onArrived(connection, timeoutMs, () => delaysMs.push(clock.monotonicMs() - arrivedMs));
+  }
+
+  function useUpPromptRefusals(): void {
+    for (let at = 0; at < PROMPT_REFUSALS; at++) arrive(1_000)();
+    expect(delaysMs.splice(0)).to.deep.equal(Array(PROMPT_REFUSALS).fill(0));
+  }
+
+  beforeEach(() => {
+    [clock, delaysMs] = [new SimClock(), []];
+    late = new LateRefusals(clock);
+    arrive(1_000);
+  });
+
+  it('are sent at once while they are few', async () => {
+    useUpPromptRefusals();
+    await clock.advance(REFUSAL_WINDOW_MS);
+    useUpPromptRefusals();
+  });
+
+  it('are otherwise sent late, but before the deadline, whatever the call has waited for', async () => {
+    const [waiting, overdue] = [arrive(1_000), arrive(400)];
+    await clock.advance(500);
+    useUpPromptRefusals();
+    for (const refuse of [waiting, overdue, arrive(Infinity)]) refuse();
+    await clock.advance(10_000);
+    expect(delaysMs).to.deep.equal([500, 750, MAX_REFUSAL_DELAY_MS]);
+  });
+
+  it('are never late for the first call of a connection', () => {
+    useUpPromptRefusals();
+    arrive(1_000, {})();
+    expect(delaysMs).to.deep.equal([0]);
+  });
+});
