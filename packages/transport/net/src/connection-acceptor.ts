@@ -62,9 +62,9 @@ export type ConnectionThrottle = (remoteAddress: string) => number;
 
 /**
  * How many connections may wait in the kernel, unless `net.core.somaxconn` is lower. A client whose connection
- * finds no room tries again only after a second. Node's default of 511 is too low for a burst.
+ * finds no room tries again only after a second. In a longer queue, most connections of a flood would time out before they are accepted.
  */
-const BACKLOG = 4_096;
+const BACKLOG = 1_024;
 /** Time that a connection waits for `serve`, in ms. */
 const EARLY_MS = 300;
 /** Timeout for the TLS handshake, in ms. */

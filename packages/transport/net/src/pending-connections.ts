@@ -3,12 +3,24 @@
 // Since libuv 1.45, which Node 20 has, a listener accepts only one connection in each iteration of the event
 // loop. A node whose iterations take 25 ms would accept 40 connections per second, and all others would time
 // out in the kernel's queue, whichever client they belong to.
+//
+// Contract: a burst of connections, such as a client's pool, is accepted ahead of other work. A lasting flood
+// is not, because its owner is not charged for that time.
+
+interface AcceptLimits {
+  /** For how long accepting may delay one turn of other work. */
+  readonly maxDelayMs: number;
+  /** How many connections in a row may be accepted ahead of other work. */
+  readonly burstCount: number;
+  /** How many further ones may follow in each second. */
+  readonly perSecond: number;
+}
 
 /**
- * For how long accepting may delay other work. With 10 ms, a client with 4,096 connections replaced those that
- * had timed out as fast as a slow node accepted them, so the queue never became shorter.
+ * With a delay of 20 ms, a client with 4,096 connections replaced those that had timed out as fast as a slow
+ * node accepted them, so the queue never became shorter.
  */
-const MAX_ACCEPTING_MS = 40;
+const LIMITS: AcceptLimits = { maxDelayMs: 40, burstCount: 6_000, perSecond: 200 };
 
 /** All listeners of the process share this count, as they share the event loop. */
 let acceptedCount = 0;
@@ -17,16 +29,30 @@ export function countAcceptedConnection(): void {
   acceptedCount += 1;
 }
 
-/** Like `setImmediate`, but skips the iterations in which a connection is accepted, for up to `maxMs`. */
-export function afterPendingConnections(callback: () => void, maxMs = MAX_ACCEPTING_MS): void {
-  let seenCount = acceptedCount;
-  let endMs: number | undefined;
-  const check = (): void => {
-    const mayHaveMore = acceptedCount !== seenCount;
-    seenCount = acceptedCount;
-    const nowMs = performance.now();
-    if (mayHaveMore && nowMs < (endMs ??= nowMs + maxMs)) setImmediate(check);
-    else callback();
+/** Returns a function like `setImmediate`, which skips iterations in which a connection is accepted. */
+export function afterPendingConnections({ maxDelayMs, burstCount, perSecond } = LIMITS): (
+  callback: () => void,
+) => void {
+  let [credit, creditAtMs] = [burstCount, performance.now()];
+
+  function takeCredit(nowMs: number): boolean {
+    credit = Math.min(burstCount, credit + ((nowMs - creditAtMs) * perSecond) / 1_000);
+    creditAtMs = nowMs;
+    if (credit < 1) return false;
+    credit -= 1;
+    return true;
+  }
+
+  return (callback) => {
+    let seenCount = acceptedCount;
+    let endMs: number | undefined;
+    const maySkip = (nowMs: number): boolean => nowMs < (endMs ??= nowMs + maxDelayMs) && takeCredit(nowMs);
+    const check = (): void => {
+      const mayHaveMore = acceptedCount !== seenCount;
+      seenCount = acceptedCount;
+      if (mayHaveMore && maySkip(performance.now())) setImmediate(check);
+      else callback();
+    };
+    setImmediate(check);
   };
-  setImmediate(check);
 }

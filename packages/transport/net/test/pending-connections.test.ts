@@ -10,13 +10,14 @@ describe('connections that have arrived during a long turn', () => {
   let acceptedCount: number;
 
   /** Returns how many connections are accepted before the next turn. */
-  async function acceptedBeforeTurn(maxMs: number): Promise<number> {
+  async function acceptedBeforeTurn(maxDelayMs: number, burstCount: number): Promise<number> {
     const port = await acceptor.listen('127.0.0.1', 0);
     const program = `for (let at = 0; at < ${COUNT}; at++) { const socket = net.connect(${port}, '127.0.0.1', () => socket.destroy()); }`;
     await new Promise((resolve) => setImmediate(resolve));
     // This process stands still while another one connects.
     execFileSync(process.execPath, ['-e', program]);
-    return new Promise((resolve) => afterPendingConnections(() => resolve(acceptedCount), maxMs));
+    const nextTurn = afterPendingConnections({ maxDelayMs, burstCount, perSecond: 0 });
+    return new Promise((resolve) => nextTurn(() => resolve(acceptedCount)));
   }
 
   beforeEach(() => {
@@ -35,10 +36,14 @@ describe('connections that have arrived during a long turn', () => {
   });
 
   it('are all accepted before the next turn', async () => {
-    expect(await acceptedBeforeTurn(Infinity)).to.equal(COUNT);
+    expect(await acceptedBeforeTurn(Infinity, COUNT)).to.equal(COUNT);
   });
 
   it('delay the next turn only for a limited time', async () => {
-    expect(await acceptedBeforeTurn(0)).to.be.below(COUNT);
+    expect(await acceptedBeforeTurn(0, COUNT)).to.be.below(COUNT);
+  });
+
+  it('do not delay it beyond a burst', async () => {
+    expect(await acceptedBeforeTurn(Infinity, 10)).to.be.within(10, COUNT - 1);
   });
 });

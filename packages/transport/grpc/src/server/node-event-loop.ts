@@ -6,7 +6,7 @@ import { afterPendingConnections } from '@tidemark/net';
 const RESOLVED = Promise.resolve();
 
 export const nodeEventLoop: EventLoop = {
-  nextTurn: afterPendingConnections,
+  nextTurn: afterPendingConnections(),
   // Node runs a tick that a microtask has added only when no microtask is left.
   afterMicrotasks: (callback) => void RESOLVED.then(() => process.nextTick(callback)),
   // On Linux, `threadCpuUsage` advances only with the kernel's ticks, which are longer than most work.
