@@ -79,6 +79,8 @@ putText(
   pythonProject,
   readFileSync(pythonProject, 'utf8').replace(/^version = .*/m, `version = "${version}"`),
 );
+const dockerfile = 'deploy/Dockerfile';
+putText(dockerfile, readFileSync(dockerfile, 'utf8').replace(/^ARG VERSION=.*/m, `ARG VERSION=${version}`));
 put('tsconfig.json', {
   files: [],
   references: Object.keys(layers).map((name) => ({ path: folderOf(name) })),
