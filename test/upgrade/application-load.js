@@ -10,6 +10,9 @@ const PARTITIONS = 3;
 const DELAY = '20s';
 const COMMITS_PER_GROUP = 10;
 const LAST_RESULT = 'end';
+/** A worker reports this when a commit meets a change of leader. It then repeats the commit by itself. */
+const WAITS_FOR_LEADER =
+  /^(NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS): the handler has finished, and its result waits/;
 
 export class ApplicationLoad {
   #loops = new Loops();
@@ -19,7 +22,6 @@ export class ApplicationLoad {
   #admin;
   #client;
   #workers = [];
-  #workerErrors = [];
   /** The data of the acknowledged jobs and records, by queue or topic. */
   #acknowledged = { mails: [], reports: [], visits: [] };
   /** The last acknowledged offset of each group without members. */
@@ -36,7 +38,7 @@ export class ApplicationLoad {
       { name: 'visits', partitions: PARTITIONS },
       { name: 'results', partitions: 1 },
     ]);
-    const onError = ({ message }) => this.#workerErrors.push(message);
+    const onError = (error) => WAITS_FOR_LEADER.test(error.message) || this.errors.push(error);
     const client = this.#library.connect(this.#brokers, { onError });
     this.#client = client;
     this.#write('mails', (id, count) =>
@@ -47,14 +49,6 @@ export class ApplicationLoad {
     this.#write('visits', (id) => client.topic('visits').send(id, { key: id }));
     this.#loops.repeat(PAUSE_MS, (count) => this.#commit(count));
     await this.replaceWorkers();
-  }
-
-  /**
-   * Returns what the workers have reported since the previous call. They repeat such work, for example a
-   * commit that has timed out, so `finish` decides whether any harm was done.
-   */
-  takeWorkerErrors() {
-    return this.#workerErrors.splice(0);
   }
 
   /** New workers know only what the cluster has stored about the progress of the old ones. */

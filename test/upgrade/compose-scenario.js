@@ -9,7 +9,7 @@ import { METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { defineScenario, Skipped } from '@tidemark/harness';
 import { missingEngine, Project } from '../deploy/compose/engine.js';
 import { Load, readAll, requireKept } from '../deploy/compose/load.js';
-import { pause, REPOSITORY, run, say, step, until } from '../deploy/compose/steps.js';
+import { pause, REPOSITORY, run, step, until } from '../deploy/compose/steps.js';
 import { ApplicationLoad } from './application-load.js';
 import { FeatureLoad } from './feature-load.js';
 import { guideCommands } from './guide.ts';
@@ -68,11 +68,6 @@ async function upgradeAndRollBack(project, { name, from, folder, stop }) {
   const initialLevel = await levelOf(admin);
   const library = await clientOf(previous);
   await admin.topics.create({ name: TOPIC, partitions: PARTITIONS });
-  // `tidemark cluster health` reports slow followers on a busy machine, so it runs only without load.
-  await check('prepare', async (signal) => {
-    await until('the commands succeed', signal, () => follow(guide.prepare, signal));
-    if (!readFileSync(definitions, 'utf8').includes(TOPIC)) throw new Error(`${definitions} lacks ${TOPIC}`);
-  });
   const load = new Load(brokers, TOPIC, RATE);
   const features = new FeatureLoad(library, brokers);
   const application = new ApplicationLoad(library, brokers);
@@ -88,11 +83,7 @@ async function upgradeAndRollBack(project, { name, from, folder, stop }) {
       if (found !== level) throw new Error(`metadata.version is ${found} instead of ${level}`);
       await application.replaceWorkers();
       await pause(STAY_MS, signal);
-      await until('all replicas are in sync', signal, async () => {
-        return (await admin.cluster.describe()).underReplicatedPartitionCount === 0;
-      });
-      for (const message of new Set(application.takeWorkerErrors()))
-        say(`  a worker has reported: ${message}`);
+      await until('the health is ok', signal, () => follow('tidemark cluster health', signal));
       requireNoErrors(load, features, application);
       return `longest pause of the writer ${Math.round(load.takePauseMs())} ms`;
     });
@@ -101,6 +92,10 @@ async function upgradeAndRollBack(project, { name, from, folder, stop }) {
     await features.start(admin);
     await application.start(admin);
     await pause(STAY_MS, signal);
+  });
+  await check('prepare', async (signal) => {
+    await until('the commands succeed', signal, () => follow(guide.prepare, signal));
+    if (!readFileSync(definitions, 'utf8').includes(TOPIC)) throw new Error(`${definitions} lacks ${TOPIC}`);
   });
   await stage('upgrade', guide.install, { isPrevious: false, level: initialLevel });
   await check('write over HTTP through each node', async (signal) => {
@@ -129,9 +124,6 @@ async function upgradeAndRollBack(project, { name, from, folder, stop }) {
     requireNoErrors(load, features, application);
     requireKept(load.acknowledged, await readAll(brokers, TOPIC, PARTITIONS));
     return `${load.acknowledged.size} plain records, ${others.join(', ')}; slowest acknowledgement ${Math.round(load.slowestMs)} ms`;
-  });
-  await check('the cluster is healthy', async (signal) => {
-    await until('the health is ok', signal, () => follow('tidemark cluster health', signal));
   });
   await admin.close();
 }

@@ -229,7 +229,11 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   suite('compose', { ...DOCKER, ...programs('grpcurl', 'python3') }, /\d+ of \d+ sent, no client errors/),
   suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
   suite('upgrade', programs('java', 'mvn'), /\d+ plain records/, /slowest acknowledgement \d+ ms/),
-  suite('compose-upgrade', DOCKER, /\d+ plain records/, /\d+ jobs and \d+ records took effect once/),
+  // Transactions time out if the nodes lack CPU time.
+  {
+    ...suite('compose-upgrade', DOCKER, /\d+ plain records/, /\d+ jobs and \d+ records took effect once/),
+    isExclusive: true,
+  },
   kubernetes(options),
   clientChecks,
   // These two suites limit pauses in real time.
