@@ -39,6 +39,26 @@ describe('the encoding of metadata records', () => {
     expect([...encodeMetadataRecord(gone)]).to.deep.equal([1, 17, 0, 0, 1, 44, 0, 5]);
   });
 
+  it('keeps the bytes in which 0.2.0 stores the settings and the fitness of a broker', () => {
+    const impairments = [
+      { kind: 'crashes', cause: 'a' },
+      { kind: 'settings', cause: 'b' },
+    ];
+    const broker = { brokerId: 1, brokerEpoch: 5, impairments, settings: new Map([['c', 'd']]) };
+    const values = [2, 3, 1, 0x61, 4, 1, 0x62, 1, 1, 0x63, 1, 0x64];
+    const change = { type: 'brokerChange', ...broker };
+    expect(decodeMetadataRecord(Uint8Array.of(1, 16, 0, 0, 0, 1, 0x14, 5, ...values))).to.deep.equal({
+      ok: true,
+      record: change,
+    });
+    const fields = { incarnationId: topicId, endpoints: [], rack: '', fenced: false, directoryId: '' };
+    const start = [1, 4, 0, 0, 0, 1, 0x28, 5, ...Array<number>(16).fill(7), 0, 0, 0, 0];
+    expect(decodeMetadataRecord(Uint8Array.of(...start, ...values))).to.deep.equal({
+      ok: true,
+      record: { type: 'registerBroker', ...broker, ...fields },
+    });
+  });
+
   it('rejects records of a newer version by name', () => {
     const record = encodeMetadataRecord({ type: 'removeTopic', topicId });
     const with_ = (at: number, value: number) =>
