@@ -24,8 +24,9 @@ for (const version of HTTP_VERSIONS) {
     afterEach(() => server.stop());
 
     /**
-     * Lets 16 requests wait for over a second, and makes `count` more with `late`. Returns the statuses of the
-     * former, and the result of `late`. HTTP/2 is refused behind an old queue, and HTTP/1.1 after its own wait.
+     * Lets 16 requests wait for over a second, and makes `count` more with `late`. Returns the statuses of
+     * the former, and the result of `late`. HTTP/2 is refused behind an old queue, and HTTP/1.1 after its own
+     * wait.
      */
     async function overload<T>(
       early: () => Promise<{ status: number }>,

@@ -61,8 +61,9 @@ type OnConnection = (socket: Socket, peer: PeerConnection) => void;
 export type ConnectionThrottle = (remoteAddress: string) => number;
 
 /**
- * How many connections may wait in the kernel, unless `net.core.somaxconn` is lower. A client whose connection
- * finds no room tries again only after a second. In a longer queue, most connections of a flood would time out before they are accepted.
+ * How many connections may wait in the kernel, unless `net.core.somaxconn` is lower. A client whose
+ * connection finds no room tries again only after a second. In a longer queue, most connections of a flood
+ * would time out before they are accepted.
  */
 const BACKLOG = 1_024;
 /** Time that a connection waits for `serve`, in ms. */

@@ -40,8 +40,8 @@ export interface ArrivingCall {
   readonly headers: IncomingHttpHeaders;
   readonly connection: PeerConnection;
   /**
-   * The means to keep the connection from bringing further calls. It is undefined if the connection carries one
-   * call at a time, so that a client needs many connections.
+   * The means to keep the connection from bringing further calls. It is undefined if the connection carries
+   * one call at a time, so that a client needs many connections.
    */
   readonly session: HeldSession | undefined;
   /** The time until the caller's deadline, in ms, or Infinity. */

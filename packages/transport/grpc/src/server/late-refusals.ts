@@ -1,11 +1,11 @@
 // Limits the refusals on connections that carry one call at a time, as those of HTTP/1.1 do.
 //
 // Holding such a connection, as `HeldConnections` does, would not help: its call would miss its deadline, and
-// the client would open another connection. But the connection cannot bring a call before the previous one has
-// its response, so a late response slows the client down.
+// the client would open another connection. But the connection cannot bring a call before the previous one
+// has its response, so a late response slows the client down.
 //
-// Contract: the first `PROMPT_REFUSALS` of each `REFUSAL_WINDOW_MS` are sent at once. The others are sent later,
-// but before the deadlines of their calls, so that the client learns that nothing was done.
+// Contract: the first `PROMPT_REFUSALS` of each `REFUSAL_WINDOW_MS` are sent at once. The others are sent
+// later, but before the deadlines of their calls, so that the client learns that nothing was done.
 
 import type { Clock } from '@tidemark/core';
 
