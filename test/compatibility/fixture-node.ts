@@ -24,6 +24,7 @@ export const OBJECT_BYTES = 1_024;
 
 const SETTINGS: ServerSettings = {
   'listener.security.protocol.map': 'CLIENT:PLAINTEXT,CLIENT_SASL:SASL_PLAINTEXT',
+  'client.http.enable': 'true',
   'authorizer.class.name': 'StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
   'offsets.topic.num.partitions': '1',
@@ -115,6 +116,18 @@ export class FixtureNode {
       'sasl.password': password,
     } as const);
     return this.#track(new Admin({ ...options, brokers: [this.#saslAddress] }));
+  }
+
+  /** Makes a unary call of `tidemark.v1.QueueService`. The request and the response are protobuf's JSON. */
+  async callQueueService(method: string, request: object): Promise<unknown> {
+    const response = await fetch(`http://${this.server.address}/tidemark.v1.QueueService/${method}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(request),
+    });
+    const text = await response.text();
+    if (!response.ok || text.includes('"error":')) throw new Error(`${method} has failed: ${text}`);
+    return JSON.parse(text);
   }
 
   /** The committed records of a partition, from its start to the one with the value `last`. */

@@ -1,5 +1,6 @@
 // The files in the fixtures of a release.
 import { execFileSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -9,13 +10,18 @@ export const RELEASES = join(REPOSITORY, 'test/compatibility/releases');
 export const BUF = join(REPOSITORY, 'node_modules/.bin/buf');
 /** The protos without comments, as `buf build` writes them. */
 export const PROTOS = 'protos.binpb';
+/** The statement that installs the outbox in PostgreSQL. 0.1.0 has none. */
+export const OUTBOX_SCHEMA = 'outbox.sql';
 /** The reports of the published libraries in the repository, by their name in the fixtures. */
 export const EXPORT_REPORTS = {
   'client-exports.txt': 'packages/client/exports.txt',
   'testing-exports.txt': 'packages/testing/exports.txt',
 };
 
-export type Archive = 'bucket' | 'data';
+/** The versions that have fixtures. */
+export const listReleases = (): string[] => readdirSync(RELEASES).filter((name) => /^\d/.test(name));
+
+export type Archive = 'bucket' | 'crashed' | 'data';
 
 export function pack(name: Archive, folder: string, fixtures: string): void {
   // The reserve of a data directory is a megabyte of noise, which a node writes again.

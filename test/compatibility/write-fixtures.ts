@@ -1,14 +1,25 @@
 // `make fixtures`: writes the fixtures of the current version, which every later version must read. An
 // argument names another folder.
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { VERSION } from '@tidemark/core';
 import { until } from '../eventually.ts';
+import { CLI } from '../integration/start-server.ts';
 import { CONTENTS } from './contents.ts';
+import { writeCrashedNode } from './crashed-node.ts';
 import { CLUSTER_ID, FixtureNode, WRITTEN_AT_MS } from './fixture-node.ts';
-import { BUF, EXPORT_REPORTS, pack, PROTOS, RELEASES, REPOSITORY } from './releases.ts';
+import { BUF, EXPORT_REPORTS, OUTBOX_SCHEMA, pack, PROTOS, RELEASES, REPOSITORY } from './releases.ts';
 
 /** Background work that would take minutes happens at once, and the metadata log has snapshots. */
 const EAGER = {
@@ -87,10 +98,10 @@ const fixtures = process.argv[2] ?? unreleasedFolder();
 const folder = mkdtempSync(join(tmpdir(), 'tidemark-fixtures-'));
 try {
   await writeContents(folder);
+  await writeCrashedNode(join(folder, 'crashed'));
   requireNothingLocal(folder);
   mkdirSync(fixtures, { recursive: true });
-  pack('data', folder, fixtures);
-  pack('bucket', folder, fixtures);
+  for (const name of ['data', 'bucket', 'crashed'] as const) pack(name, folder, fixtures);
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
@@ -103,5 +114,9 @@ execFileSync(BUF, [
 ]);
 for (const [name, report] of Object.entries(EXPORT_REPORTS))
   copyFileSync(join(REPOSITORY, report), join(fixtures, name));
+writeFileSync(
+  join(fixtures, OUTBOX_SCHEMA),
+  execFileSync(process.execPath, [CLI, 'outbox', 'install', '--print']),
+);
 process.stdout.write(`wrote ${relative('.', fixtures)}\n`);
 process.exit(0);

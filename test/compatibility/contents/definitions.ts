@@ -126,3 +126,14 @@ export const settings: Content = {
       });
   },
 };
+
+export const level: Content = {
+  name: 'metadata.version 5, at which the metadata has the settings of each broker',
+  since: '0.2.0',
+  // A new cluster starts at the highest level, and its broker reports its settings by itself.
+  write: () => Promise.resolve(),
+  async check({ admin }) {
+    const { features } = await admin.cluster.describe();
+    expect(features.find(({ name }) => name === 'metadata.version')?.level).to.be.at.least(5);
+  },
+};

@@ -1,26 +1,13 @@
 // `__share_group_state`, the event logs and dead letters of queues, and `__schedules`.
 import { expect } from 'chai';
 import { UnrecoverableError } from '@tidemark/client';
-import type { Admin } from '@tidemark/client/admin';
 import { until } from '../../eventually.ts';
 import type { Content } from '../content.ts';
-import { DAY_MS, HOUR_MS, WRITTEN_AT_MS, type FixtureNode } from '../fixture-node.ts';
+import { DAY_MS, HOUR_MS, WRITTEN_AT_MS } from '../fixture-node.ts';
+import { tier, work } from '../queue-steps.ts';
 
 /** The real stack has the paths of the machine that writes the fixtures. */
 const withFixedStack = (error: Error): Error => Object.assign(error, { stack: 'at handler' });
-
-/** The bucket has the jobs of a queue only if it is tiered. */
-const tier = (admin: Admin, name: string): Promise<void> =>
-  admin.configs.alter({ resource: { type: 'topic', name }, changes: { 'remote.storage.enable': 'true' } });
-
-/** Runs a worker until it has had `count` jobs. Returns their data. */
-async function work(node: FixtureNode, queue: string, count: number): Promise<unknown[]> {
-  const seen: unknown[] = [];
-  const worker = node.tidemark.queue(queue).process((job) => void seen.push(job.data), { concurrency: 50 });
-  await until(() => seen.length >= count);
-  await worker.close();
-  return seen;
-}
 
 const OPTIONS = {
   attempts: 3,

@@ -1,14 +1,15 @@
 // This version reads the data and the bucket of every release, and keeps its API.
 // test/compatibility/README.md says what to do after a failure.
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { VERSION } from '@tidemark/core';
 import type { Content, Step } from '../../compatibility/content.ts';
-import { CONTENTS, contentsOf } from '../../compatibility/contents.ts';
+import { CONTENTS, partsOf } from '../../compatibility/contents.ts';
+import { AFTER_CRASH_MS, CRASHED_CONTENTS } from '../../compatibility/crashed-node.ts';
 import {
   CLUSTER_ID,
   DAY_MS,
@@ -16,7 +17,15 @@ import {
   MINUTE_MS,
   WRITTEN_AT_MS,
 } from '../../compatibility/fixture-node.ts';
-import { BUF, EXPORT_REPORTS, PROTOS, RELEASES, REPOSITORY, unpack } from '../../compatibility/releases.ts';
+import {
+  BUF,
+  EXPORT_REPORTS,
+  listReleases,
+  PROTOS,
+  RELEASES,
+  REPOSITORY,
+  unpack,
+} from '../../compatibility/releases.ts';
 
 const SOON_MS = WRITTEN_AT_MS + 10 * MINUTE_MS;
 const LATER_MS = WRITTEN_AT_MS + 2 * DAY_MS;
@@ -51,8 +60,8 @@ function withNode(
   });
 }
 
-function readsData(fixtures: string, contents: readonly Content[]): void {
-  const checks = (chosen: readonly Content[]) => chosen.map(({ name, check }) => [name, check] as const);
+function readsData(fixtures: string, contents: readonly Content[], crashed: typeof CRASHED_CONTENTS): void {
+  const checks = (chosen: typeof CRASHED_CONTENTS) => chosen.map(({ name, check }) => [name, check] as const);
   let [original, restored] = ['', ''];
   before(() => {
     [original, restored] = [temporaryFolder(), temporaryFolder()];
@@ -85,9 +94,18 @@ function readsData(fixtures: string, contents: readonly Content[]): void {
     ],
     ...checks(contents.filter(({ isInBucket }) => isInBucket)),
   ]);
+  if (crashed.length === 0) return;
+  withNode(
+    'a node that starts after a power failure',
+    () => {
+      unpack('crashed', fixtures, original);
+      return FixtureNode.start(join(original, 'crashed'), AFTER_CRASH_MS);
+    },
+    checks(crashed),
+  );
 }
 
-const releases = readdirSync(RELEASES).filter((name) => /^\d/.test(name));
+const releases = listReleases();
 expect(releases, 'releases with fixtures').not.to.have.length(0);
 
 for (const release of releases) {
@@ -119,7 +137,8 @@ for (const release of releases) {
       }
     });
 
-    describe('have data that this version reads @extended', () => readsData(fixtures, contentsOf(release)));
+    describe('have data that this version reads @extended', () =>
+      readsData(fixtures, partsOf(release, CONTENTS), partsOf(release, CRASHED_CONTENTS)));
   });
 }
 
@@ -133,5 +152,5 @@ describe(`new fixtures of ${VERSION} @extended`, () => {
     ),
   );
   after(() => rmSync(fixtures, { recursive: true, force: true }));
-  readsData(fixtures, CONTENTS);
+  readsData(fixtures, CONTENTS, CRASHED_CONTENTS);
 });

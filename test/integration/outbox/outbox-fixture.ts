@@ -46,6 +46,16 @@ export class Outbox {
     return (await this.query<{ count: number }>(`SELECT count(*)::integer FROM ${table}`))[0]!.count;
   }
 
+  /** Returns the definitions of all columns, indexes and functions. */
+  async describeSchema(): Promise<string[]> {
+    const rows = await this.query<{ definition: string }>(`
+      SELECT concat_ws(' ', table_name, column_name, data_type, is_nullable, column_default) AS definition
+        FROM information_schema.columns WHERE table_schema = 'tidemark'
+      UNION SELECT indexdef FROM pg_indexes WHERE schemaname = 'tidemark'
+      UNION SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = 'tidemark'::regnamespace`);
+    return rows.map(({ definition }) => definition).sort();
+  }
+
   /** Returns a connection in which a transaction has begun. */
   async begin(mode = ''): Promise<pg.Client> {
     const client = new pg.Client({ connectionString: this.url }).on('error', () => undefined);

@@ -1,11 +1,12 @@
 // The outbox's functions and commands, with PostgreSQL and one broker. Each test has a database of its own.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { connect, type Tidemark } from '@tidemark/client';
 import { MAX_PRODUCE_ENTRIES } from '@tidemark/core';
 import type { Postgres } from '@tidemark/harness';
 import type { Program } from '../../clients/program.ts';
+import { listReleases, OUTBOX_SCHEMA, RELEASES } from '../../compatibility/releases.ts';
 import { eventually, until } from '../../eventually.ts';
 import { ROOT } from '../docs/installed-project.ts';
 import { runInProcess, startServer, type ServerProcess } from '../start-server.ts';
@@ -378,6 +379,25 @@ describe('the outbox @extended', () => {
     await outbox.query('DROP SCHEMA tidemark CASCADE');
     expect((await outbox.command('relay', 4)).stderr).to.include('tidemark outbox install');
   });
+
+  for (const release of listReleases()) {
+    const schema = join(RELEASES, release, OUTBOX_SCHEMA);
+    if (!existsSync(schema)) continue;
+    it(`upgrades the schema of ${release} to that of a new installation, and sends its rows`, async () => {
+      const installed = await outbox.describeSchema();
+      await outbox.query('DROP SCHEMA tidemark CASCADE');
+      await outbox.query(readFileSync(schema, 'utf8'));
+      await send('before');
+      await outbox.query(`SELECT tidemark.add_job($1, '"waiting"', id => 'a', name => 'mail')`, [queue]);
+      await outbox.command('install');
+      expect(await outbox.describeSchema()).to.deep.equal(installed);
+      await send('after');
+      relay();
+      await outbox.drained();
+      await expectStored('before,after,');
+      expect(await tidemark.queue(queue).find('a')).to.include({ data: 'waiting', name: 'mail' });
+    });
+  }
 
   it('never prints the password of the database', async () => {
     for (const url of [
