@@ -53,7 +53,7 @@ export function webhookRequest(
  * revisions, debounced jobs, other queues and later jobs can have the same one. The position of a record is
  * never reused.
  */
-function webhookId(job: PushedJob): string {
+export function webhookId(job: PushedJob): string {
   const { topicId, partition, offset, leaderEpoch } = originOf(job);
   // Several queues can get the same record through their bindings.
   const position = [job.group, topicId, partition, offset, leaderEpoch].join(':');
