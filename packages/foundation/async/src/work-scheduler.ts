@@ -80,6 +80,11 @@ const RESPONSES_PER_TURN = 200;
 const QUEUE_PART = 1 / 20;
 /** The age of the queue at which calls with a long timeout, or with none, are refused. */
 export const MAX_QUEUE_MS = 1_000;
+/**
+ * See `RefusableCall.blocksConnection`. This is long enough for a burst, and below the timeouts of most HTTP
+ * clients, which do not send theirs.
+ */
+export const MAX_BLOCKED_MS = 3_000;
 /** A call that has waited for this part of its timeout is not started, because it would hardly finish. */
 const WAIT_PART = 1 / 2;
 /** An owner with less waiting work is light. Its queue is old only if the whole node has been slow. */
@@ -107,7 +112,7 @@ export interface RefusableCall {
   /**
    * True if the connection can bring no other call while this one waits. A wait then slows the client down at
    * no cost, whereas a refusal frees the connection for the next call. So such a call is refused after
-   * its own wait of `MAX_QUEUE_MS`, and not for the age of the queue.
+   * its own wait of `MAX_BLOCKED_MS`, and not for the age of the queue.
    */
   readonly blocksConnection?: boolean;
   start(waitedMs: number): void;
@@ -264,7 +269,10 @@ export class WorkScheduler {
     const own = this.#waiting.find(groupOf(flow.owner, priority))?.find(flow.owner)?.find(priority);
     const isHeavy = own !== undefined && own.length >= MIN_REFUSED_QUEUE;
     const maxAgeMs = blocksConnection ? Infinity : Math.min(MAX_QUEUE_MS, timeoutMs * QUEUE_PART);
-    const maxWaitMs = Math.min(timeoutMs * WAIT_PART, blocksConnection && isHeavy ? MAX_QUEUE_MS : Infinity);
+    const maxWaitMs = Math.min(
+      timeoutMs * WAIT_PART,
+      blocksConnection && isHeavy ? MAX_BLOCKED_MS : Infinity,
+    );
     if (isHeavy && this.#isFull(flow, priority, own, maxAgeMs)) this.refuse(flow, call);
     else {
       this.enqueue(flow, priority, (waitedMs) => {

@@ -5,6 +5,7 @@ import {
   BUSY_TURN_MS,
   CATCH_UP_MS,
   LONG_TURN_MS,
+  MAX_BLOCKED_MS,
   MAX_CATCH_UP_TURNS,
   MAX_QUEUE_MS,
   TURN_MS,
@@ -276,6 +277,7 @@ describe('the work scheduler', () => {
     blocking(LIGHT, 'light');
     nowMs += MAX_QUEUE_MS + 1;
     blocking(HEAVY, 'new');
+    nowMs += MAX_BLOCKED_MS - MAX_QUEUE_MS;
     expect(refused).to.deep.equal([]);
     drain();
     expect(refused).to.deep.equal(['old']);

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { MAX_BLOCKED_MS } from '@tidemark/async';
 import { errorTable, ThrottledError, TidemarkError, type ErrorName } from '@tidemark/core';
 import { directCallOf } from '@tidemark/grpc';
 import { until } from '../../../../test/eventually.ts';
@@ -40,7 +41,7 @@ for (const version of HTTP_VERSIONS) {
       server.nowMs += 1_001;
       const result = late();
       await until(() => scheduler.waitingCount + scheduler.totals.refusedCount === 16 + count);
-      server.nowMs += 1_001;
+      server.nowMs += MAX_BLOCKED_MS + 1;
       while (!loop.isIdle) await loop.turn();
       return [(await Promise.all(waiting)).map(({ status }) => status), await result] as const;
     }
