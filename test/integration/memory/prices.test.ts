@@ -3,8 +3,10 @@
 // The heap that is freed when they end must be at most the charge that is released. A rejected request
 // would pass trivially, so the test also requires that the node accepts one of the loads.
 //
-// With PRICES=show in the environment, the test prints the heap and the charge of each load. It then collects
-// all garbage before each measurement, and takes longer.
+// Measuring all of them takes over twenty minutes, so that needs PRICES=all in the environment, as the
+// release checks set it. Otherwise only the requests that carry records and jobs are measured. PRICES=show is
+// like `all`, and prints the heap and the charge of each load. It then collects all garbage before each
+// measurement, and takes longer.
 
 import { rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -34,6 +36,9 @@ import { VALID_KAFKA_REQUESTS } from './valid-kafka-requests.ts';
 const NOISE_BYTES = 400 * 1024;
 
 const IS_SHOWN = process.env['PRICES'] === 'show';
+const MEASURES_ALL = IS_SHOWN || process.env['PRICES'] === 'all';
+const CARRIES_DATA =
+  /^(Produce.*|(Share)?Fetch(Stream)?|(Read|Consume)Records|(Add|Process)Jobs|CommitTransaction)$/;
 
 interface Load extends Omit<Filling, 'topicId'> {
   readonly callCount: number;
@@ -231,6 +236,7 @@ describe('the prices of calls @extended', () => {
     filled: (filling: Filling, at: number) => object,
     valid: ValidRequest | undefined,
   ): void {
+    if (!MEASURES_ALL && !CARRIES_DATA.test(name)) return;
     const hasEntries = JSON.stringify(filled(LARGE, 0)) !== JSON.stringify(filled(SMALL, 0));
     const loads = Object.entries(LOADS).filter(([, { entryCount }]) => hasEntries || entryCount === 1);
     const accepted = valid === undefined ? loads.find(([, { namesTopic }]) => namesTopic) : undefined;

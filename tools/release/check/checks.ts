@@ -59,10 +59,16 @@ const allTests: Check = {
   },
 };
 
-/** Runs the extended tests of some files on the oldest Node, where `make test` leaves them out. */
-const extendedTests = (files: string, variables: Record<string, string> = {}): Check['run'] =>
+/**
+ * Runs the extended tests of some files, by default on the oldest Node, where `make test` leaves them out.
+ */
+const extendedTests = (
+  files: string,
+  variables: Record<string, string> = {},
+  major = OLDEST_NODE,
+): Check['run'] =>
   async function (context) {
-    const version = await useNode(OLDEST_NODE, context);
+    const version = await useNode(major, context);
     Object.assign(context.environment, variables);
     await context.run('make', 'build');
     const runner = ['node', 'tools/build/run-tests.js', '--extended'];
@@ -89,6 +95,12 @@ const outbox: Check = {
   title: `The outbox under faults, with \`OUTBOX_ROWS=${OUTBOX_ROWS}\``,
   needs: POSTGRESQL,
   run: extendedTests('outbox/faults', { OUTBOX_ROWS }),
+};
+
+const prices: Check = {
+  name: 'prices',
+  title: 'The memory of every request, with `PRICES=all`',
+  run: extendedTests('memory/prices', { PRICES: 'all' }, NODE_OF_IMAGE),
 };
 
 /** Installs Node from the npm registry unless the PATH has this major version. Returns the exact version. */
@@ -226,6 +238,7 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   contract,
   http,
   outbox,
+  prices,
   suite('compose', { ...DOCKER, ...programs('grpcurl', 'python3') }, /\d+ of \d+ sent, no client errors/),
   suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
   suite('upgrade', programs('java', 'mvn'), /\d+ plain records/, /slowest acknowledgement \d+ ms/),
