@@ -7,6 +7,8 @@
 // Contract: a burst of connections, such as a client's pool, is accepted ahead of other work. A lasting flood
 // is not, because its owner is not charged for that time.
 
+import { TokenBucket } from '@tidemark/async';
+
 interface AcceptLimits {
   /** For how long accepting may delay one turn of other work. */
   readonly maxDelayMs: number;
@@ -16,10 +18,7 @@ interface AcceptLimits {
   readonly perSecond: number;
 }
 
-/**
- * With a delay of 20 ms, a client with 4,096 connections replaced those that had timed out as fast as a slow
- * node accepted them, so the queue never became shorter.
- */
+/** A delay of 20 ms was too short: a slow node never caught up with a client that had 4,096 connections. */
 const LIMITS: AcceptLimits = { maxDelayMs: 40, burstCount: 6_000, perSecond: 200 };
 
 /** All listeners of the process share this count, as they share the event loop. */
@@ -33,13 +32,11 @@ export function countAcceptedConnection(): void {
 export function afterPendingConnections({ maxDelayMs, burstCount, perSecond } = LIMITS): (
   callback: () => void,
 ) => void {
-  let [credit, creditAtMs] = [burstCount, performance.now()];
+  const credit = TokenBucket.full(perSecond, (1_000 * burstCount) / perSecond, performance.now());
 
   function takeCredit(nowMs: number): boolean {
-    credit = Math.min(burstCount, credit + ((nowMs - creditAtMs) * perSecond) / 1_000);
-    creditAtMs = nowMs;
-    if (credit < 1) return false;
-    credit -= 1;
+    if (credit.debt(nowMs) > 0) return false;
+    credit.charge(1, nowMs);
     return true;
   }
 

@@ -16,7 +16,7 @@ describe('connections that have arrived during a long turn', () => {
     await new Promise((resolve) => setImmediate(resolve));
     // This process stands still while another one connects.
     execFileSync(process.execPath, ['-e', program]);
-    const nextTurn = afterPendingConnections({ maxDelayMs, burstCount, perSecond: 0 });
+    const nextTurn = afterPendingConnections({ maxDelayMs, burstCount, perSecond: 0.001 });
     return new Promise((resolve) => nextTurn(() => resolve(acceptedCount)));
   }
 
