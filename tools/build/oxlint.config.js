@@ -167,6 +167,10 @@ const restrictedEverywhere = [
       'CallExpression[callee.object.name="AbortSignal"][callee.property.name="any"] CallExpression[callee.property.name="timeout"]',
     message: 'Node 20 collects this timeout as garbage, so it never fires. Keep a reference to it.',
   },
+  {
+    selector: 'CallExpression[callee.property.name="resetAndDestroy"]',
+    message: 'This can keep the process from exiting. Use `resetConnection` from the launcher.',
+  },
 ];
 
 export default {

@@ -10,6 +10,7 @@ import { connect as connectTls } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import type { NodeId } from '@tidemark/core';
 import { adminService, authService, clusterService, logService } from '@tidemark/grpc';
+import { resetConnection } from '@tidemark/launcher';
 import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/transport/net/src/peer/handshake.ts';
 import { streamed } from '../../../test/streamed-calls.ts';
@@ -305,7 +306,7 @@ const connectionChurn: Timed = async (target, untilMs) => {
     const sockets = Array.from({ length: 50 }, () => tcp(target));
     for (const socket of sockets) socket.write(PREFACE);
     await pause(10);
-    for (const socket of sockets) socket.resetAndDestroy();
+    for (const socket of sockets) resetConnection(socket);
   }
 };
 

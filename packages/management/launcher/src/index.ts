@@ -10,6 +10,7 @@ export {
   type Roles,
 } from './local-cluster.ts';
 export { PeerLink, PeerProxies, type PeerLinkMode } from './peer-proxies.ts';
+export { resetConnection } from './reset-connection.ts';
 export {
   cleanEnvironment,
   cliOf,

@@ -4,6 +4,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts } from './free-ports.ts';
+import { resetConnection } from './reset-connection.ts';
 
 /**
  * `stalled` holds data back, like a network that drops packets. `cut` resets connections and accepts no new
@@ -38,7 +39,7 @@ export class PeerLink {
     this.#port = port;
     this.#server = createServer((from) => {
       from.on('error', () => from.destroy());
-      if (this.#state === 'cut') from.resetAndDestroy();
+      if (this.#state === 'cut') resetConnection(from);
       else if (this.#port === 0) this.#wait(from);
       else this.#carry(from);
     });
@@ -64,7 +65,7 @@ export class PeerLink {
 
   /** Refuses connections, as if the target process had exited. */
   async refuse(): Promise<void> {
-    for (const socket of [...this.#sockets.keys(), ...this.#early]) socket.resetAndDestroy();
+    for (const socket of [...this.#sockets.keys(), ...this.#early]) resetConnection(socket);
     if (!this.#server.listening) return;
     await new Promise((resolve) => this.#server.close(resolve));
   }
@@ -87,7 +88,7 @@ export class PeerLink {
     this.#delayMs = delayMs;
     this.#held = held;
     for (const [socket, direction] of this.#sockets) {
-      if (state === 'cut') socket.resetAndDestroy();
+      if (state === 'cut') resetConnection(socket);
       else if (this.#isHeld(direction)) socket.pause();
       else socket.resume();
     }
