@@ -11,16 +11,20 @@ const MAX_COMMAND_LENGTH = 160;
  * hold the pipes of this process.
  */
 const children = new Set();
-subscribe('child_process', ({ process: child }) => {
-  children.add(child);
-  child.once('exit', () => children.delete(child));
-});
+subscribe('child_process', ({ process: child }) => void children.add(child));
+
+/** It asks each child instead of listening for `exit`, because a test can remove a child's listeners. */
+function runningChildren() {
+  for (const child of children)
+    if (child.exitCode !== null || child.signalCode !== null) children.delete(child);
+  return [...children].filter(({ pid }) => pid !== undefined);
+}
 
 /** Map from a handle to the test file during which the handle was first seen. */
 const origins = new WeakMap();
 
 /** Returns the IDs of the running child processes. A child that could not be started has no ID. */
-export const childPids = () => [...children].flatMap(({ pid }) => pid ?? []);
+export const childPids = () => runningChildren().map(({ pid }) => pid);
 
 function describe(handle) {
   if (handle instanceof ChildProcess)
@@ -38,9 +42,8 @@ function describe(handle) {
  *   name of that file.
  */
 export function describeOpenHandles(file) {
-  const started = [...children].filter(({ pid }) => pid !== undefined);
   // The documented `getActiveResourcesInfo` returns only type names, without ports or commands.
-  const handles = new Set([...started, ...process._getActiveHandles()]);
+  const handles = new Set([...runningChildren(), ...process._getActiveHandles()]);
   for (const stream of [process.stdin, process.stdout, process.stderr]) handles.delete(stream);
   for (const handle of handles) if (!origins.has(handle)) origins.set(handle, file);
   const listed = [...handles]

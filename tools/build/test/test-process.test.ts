@@ -104,6 +104,15 @@ describe('the test runner @extended', () => {
     expect(output).to.include('limit 7 ms');
   });
 
+  it('does not name a child that has ended, even if a test has removed its listeners', async () => {
+    const output = await run(`
+      const child = spawn('true').removeAllListeners('exit');
+      await new Promise((resolve) => child.once('close', resolve));
+      it('spins', loop);
+    `);
+    expect(output).to.include("hung in 'spins'").and.not.include('child process');
+  });
+
   it('kills children and grandchildren in other process groups', async () => {
     const output = await run(`
       const child = spawn('sh', ['-c', 'sleep 600 & echo $!; wait'], { detached: true });
