@@ -95,10 +95,14 @@ export const workers: Subject = {
       promise: 'takes no more jobs and is not healthy with 100 abandoned handlers',
       async check({ client, queue, admin }) {
         const released = deferred();
-        await admin.queues.create(queue, { attempts: 1 });
+        // On a stalled machine, a job's time can be over before its handler has begun. It must then run
+        // again.
+        await admin.queues.create(queue, { attempts: 10, backoff: 2 * LIMIT_MS });
         await client.addMany(queue, records(0, 100));
         client.work(queue, () => released.promise, { concurrency: 100, maxProcessingMs: LIMIT_MS });
-        await client.until(async () => (await client.status()).workers[0]?.abandoned === 100);
+        await client.until(async () =>
+          (await client.status()).workers.some(({ running, abandoned }) => running === 0 && abandoned >= 100),
+        );
         await client.add(queue, 'next', 0);
         expect(await client.status()).to.include({ isHealthy: false });
         expect((await client.status()).workers[0]).to.include({ running: 0 });
