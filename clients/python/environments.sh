@@ -17,7 +17,7 @@ environment() {
 
 # These versions have wheels for Python 3.10 and 3.11.
 oldest_environment() {
-  environment "${OLDEST_PYTHON:-python3}" grpcio==1.51.1 protobuf==4.21.12 grpcio-tools==1.51.1 \
+  environment "${OLDEST_PYTHON:-python3}" grpcio==1.59.5 protobuf==4.21.12 grpcio-tools==1.51.1 \
     mypy-protobuf==3.4.0 'setuptools<80' pytest pytest-timeout
 }
 
