@@ -97,7 +97,7 @@ const NOT_MET = 'the condition was not met';
  * Repeats `probe` until it returns a value other than false or undefined. Errors count as "not yet". The last
  * one is printed when the time is up, because the step then fails without waiting for this function.
  */
-export async function until(what, signal, probe) {
+export async function until(what, signal, probe, intervalMs = 250) {
   let last = NOT_MET;
   const explain = () => say(`  waited for ${what}: ${last}`);
   signal.addEventListener('abort', explain, { once: true });
@@ -113,6 +113,6 @@ export async function until(what, signal, probe) {
     } catch (error) {
       last = error instanceof Error ? error.message : String(error);
     }
-    await pause(250).then(() => undefined);
+    await pause(intervalMs).then(() => undefined);
   }
 }

@@ -54,17 +54,21 @@ export async function drainNodes({ release, defer }) {
   }
 }
 
+/** On a small machine, more frequent commands would cause the pauses that the test measures. */
+const COMMAND_INTERVAL_MS = 20_000;
+
 /** No pod may restart, and every broker must have a share of the load. */
 async function scale(release, replicas) {
   const before = await release.containerIds();
   await release.upgrade({ replicas });
   assert.deepEqual((await release.containerIds()).slice(0, 3), before.slice(0, 3));
-  await release.until('the controller to fill all brokers', async () => {
+  const areFilled = async () => {
     const rows = await release.tidemark('broker list');
     // This command fails while replicas are moving.
     await release.tidemark('cluster health');
     return rows.every(({ state, leaderCount }) => state === 'up' && leaderCount > 0);
-  });
+  };
+  await release.until('the controller to fill all brokers', areFilled, COMMAND_INTERVAL_MS);
   const brokers = await release.tidemark('broker list');
   assert.equal(brokers.length, replicas);
   return `replicas ${brokers.map(({ replicaCount }) => replicaCount).join(', ')}`;

@@ -101,13 +101,16 @@ export class Release {
     }
   }
 
-  until(what, probe) {
-    return until(what, this.#signal, probe);
+  until(what, probe, intervalMs) {
+    return until(what, this.#signal, probe, intervalMs);
   }
 
-  /** Runs a `tidemark` command in the first broker, and returns its result. */
+  /**
+   * Runs a `tidemark` command in the first broker, and returns its result. The command shares the CPU time of
+   * that container, so `nice` lets the broker go first.
+   */
   async tidemark(args) {
-    return JSON.parse(await this.kubectl(`exec tidemark-1 -- tidemark ${args} -o json`));
+    return JSON.parse(await this.kubectl(`exec tidemark-1 -- nice -n 19 tidemark ${args} -o json`));
   }
 
   /** Requests a page of a pod through the API server. */
