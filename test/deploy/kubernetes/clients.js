@@ -71,7 +71,7 @@ async function bundleClient() {
   return outputFiles[0].text;
 }
 
-/** Runs in a pod with the image of the nodes. The authority is in /tls/ca.crt. */
+/** Runs in a pod with the image of the nodes. The authority is in /etc/tidemark/tls/ca.crt. */
 export async function startInsideClient(release, options) {
   const data = { 'client.mjs': await bundleClient() };
   // `kubectl apply` would copy the data into an annotation, which is too small for it.
@@ -79,33 +79,8 @@ export async function startInsideClient(release, options) {
     'apply --server-side -f -',
     JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'load' }, data }),
   );
-  const [{ spec }] = await release.pods();
-  const { image, securityContext } = spec.containers[0];
-  const volumeMounts = [
-    { name: 'load', mountPath: '/app/load' },
-    { name: 'tls', mountPath: '/tls' },
-  ];
-  await release.apply('Pod', 'load', {
-    spec: {
-      securityContext: spec.securityContext,
-      terminationGracePeriodSeconds: 1,
-      containers: [
-        {
-          name: 'load',
-          image,
-          securityContext,
-          command: ['sleep', 'infinity'],
-          resources: { requests: { cpu: '250m' } },
-          volumeMounts,
-        },
-      ],
-      volumes: [
-        { name: 'load', configMap: { name: 'load' } },
-        { name: 'tls', secret: { secretName: 'tls', optional: true } },
-      ],
-    },
-  });
-  await release.kubectl('wait pod/load --for=condition=Ready --timeout=2m');
+  const resources = { requests: { cpu: '250m' } };
+  await release.startPod('load', { files: 'load', folder: '/app/load', resources });
   const command = `kubectl -n ${release.namespace} exec -i load -- node /app/load/client.mjs`;
   const brokers = [`tidemark.${release.namespace}.svc.cluster.local:9290`];
   return startProcess(command.split(' '), { ...options, brokers, topic: 'load-inside' });

@@ -54,7 +54,7 @@ export async function drainNodes({ release, defer }) {
   }
 }
 
-/** On a small machine, more frequent commands would cause the pauses that the test measures. */
+/** Each command starts a process, and the controller can take minutes. */
 const COMMAND_INTERVAL_MS = 20_000;
 
 /** No pod may restart, and every broker must have a share of the load. */

@@ -8,6 +8,8 @@ import { KafkaClient, PARTITIONS, saslConfig, startInsideClient, startOutsideCli
 import { upgrade } from './day-two.js';
 import { CERTIFICATE_DAYS, Release } from './release.js';
 
+const POD_AUTHORITY = '/etc/tidemark/tls/ca.crt';
+
 const topics = [
   { name: 'load-inside', partitions: PARTITIONS },
   { name: 'load-outside', partitions: PARTITIONS },
@@ -67,11 +69,14 @@ export async function install(test) {
   const { perSecond, password, hostIps, authority } = test;
   const release = await replaceRelease(test, '', SECURE);
   await release.upgrade();
+  // The guide runs commands in a broker, where they need no options.
+  assert.match(await release.kubectl('exec tidemark-1 -- tidemark quota list -o json'), /50000000/);
+  const racks = await checkRacks(test);
   const sasl = saslConfig(password);
   test.clients.push(
     await startInsideClient(release, {
       perSecond,
-      config: { ...sasl, 'ssl.truststore.location': '/tls/ca.crt' },
+      config: { ...sasl, 'ssl.truststore.location': POD_AUTHORITY },
     }),
     await startOutsideClient({ perSecond, ...fromOutside(test) }),
     new KafkaClient({
@@ -80,9 +85,8 @@ export async function install(test) {
       config: { ...sasl, 'ssl.ca.location': authority.file },
     }),
   );
-  assert.match(JSON.stringify(await release.tidemark('quota list')), /50000000/);
   await checkConsole(test);
-  return checkRacks(test);
+  return racks;
 }
 
 async function checkRacks({ release, nodes }) {
@@ -112,7 +116,7 @@ async function checkConsole({ release, password }) {
     headers.cookie = (await fetch(api + '/session', { method: 'POST', headers, body })).headers.get('set-cookie').split(';')[0];
     for (let count = 0; count < 6; count++) await status();`;
   const statuses = await release.kubectl(
-    'exec -i load -- env NODE_EXTRA_CA_CERTS=/tls/ca.crt node --input-type=module',
+    `exec -i commands -- env NODE_EXTRA_CA_CERTS=${POD_AUTHORITY} node --input-type=module`,
     script,
   );
   assert.equal(statuses, `401 ${'200 '.repeat(6)}`);

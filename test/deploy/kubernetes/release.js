@@ -8,6 +8,7 @@ export const CERTIFICATE_DAYS = 25;
 
 export class Release {
   #signal;
+  #commandPod;
 
   /** `signal` ends all commands. */
   constructor(namespace, values, { folder, signal }) {
@@ -106,11 +107,47 @@ export class Release {
   }
 
   /**
-   * Runs a `tidemark` command in the first broker, and returns its result. The command shares the CPU time of
-   * that container, so `nice` lets the broker go first.
+   * Starts an idle pod with the image of the nodes, and with their certificate in /etc/tidemark/tls. The
+   * ConfigMap `files` is mounted at `folder`. `fields` are further fields of the container.
+   */
+  async startPod(name, { files, folder, ...fields }) {
+    const [{ spec }] = await this.pods();
+    const { image, securityContext } = spec.containers[0];
+    const volumeMounts = [
+      { name: 'files', mountPath: folder },
+      { name: 'tls', mountPath: '/etc/tidemark/tls' },
+    ];
+    await this.apply('Pod', name, {
+      spec: {
+        securityContext: spec.securityContext,
+        terminationGracePeriodSeconds: 1,
+        enableServiceLinks: false,
+        containers: [
+          { name, image, securityContext, command: ['sleep', 'infinity'], volumeMounts, ...fields },
+        ],
+        volumes: [
+          { name: 'files', configMap: { name: files } },
+          { name: 'tls', secret: { secretName: 'tls', optional: true } },
+        ],
+      },
+    });
+    await this.kubectl(`wait pod/${name} --for=condition=Ready --timeout=2m`);
+  }
+
+  /**
+   * Runs a `tidemark` command, and returns its result. Its pod requests no CPU time. In the container of a
+   * broker, it would take that broker's share of a small machine, and cause the pauses that the test
+   * measures.
    */
   async tidemark(args) {
-    return JSON.parse(await this.kubectl(`exec tidemark-1 -- nice -n 19 tidemark ${args} -o json`));
+    await (this.#commandPod ??= this.#startCommandPod());
+    return JSON.parse(await this.kubectl(`exec commands -- tidemark ${args} -o json`));
+  }
+
+  async #startCommandPod() {
+    const [{ spec }] = await this.list('pods --field-selector metadata.name=tidemark-1');
+    const { env } = spec.containers[0];
+    await this.startPod('commands', { files: 'tidemark', folder: '/etc/tidemark/release', env });
   }
 
   /** Requests a page of a pod through the API server. */
