@@ -157,9 +157,7 @@ export class HttpClient {
 /** An event that the end of the body cuts off is dropped, as in a browser. */
 export async function* parseEvents(body: Readable): AsyncGenerator<ServerEvent, void> {
   let fields: Record<string, string> = {};
-  // Lines are decoded after they are split, because the readline of newer Node also ends a line at U+2028.
-  for await (const bytes of createInterface({ input: body.setEncoding('latin1'), crlfDelay: Infinity })) {
-    const line = Buffer.from(bytes, 'latin1').toString();
+  for await (const line of createInterface({ input: body, crlfDelay: Infinity })) {
     const [, name, value] = /^(\w+): (.*)$/s.exec(line) ?? [];
     if (name !== undefined) fields[name] = value!;
     if (line !== '') continue;

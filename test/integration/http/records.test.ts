@@ -43,6 +43,14 @@ describe('records over HTTP', () => {
     ]);
   });
 
+  it('stay on one line for a reader that also splits at the line breaks of Unicode', async () => {
+    const { path, values } = await createTopic();
+    const text = 'a\u0085b\\\u2028c\u2029d';
+    await scene.http.post(path, text);
+    expect((await scene.http.request(path)).text).not.to.match(/[\u0085\u2028\u2029]/);
+    expect(await values()).to.deep.equal([text]);
+  });
+
   it('go to the same partition for a key as those of the libraries, which read them', async () => {
     const { topic, path } = await createTopic(7);
     const sent = await scene.tidemark.topic(topic).send(1, { key: 'ann' });

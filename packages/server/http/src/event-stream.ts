@@ -18,6 +18,11 @@ const TOKEN = /^[\w-]+$/;
 const RETRY_MS = { min: 250, max: 1_000 };
 /** The wait after an error that will not pass. The next request then usually gets that error's status. */
 const FAILED_RETRY_MS = 5_000;
+/**
+ * JSON allows these in a string, and they end no line of an event stream. But common line readers split at
+ * them, such as `iter_lines` of httpx and the `readline` of Node 26.
+ */
+const UNICODE_LINE_BREAKS = /[\u0085\u2028\u2029]/g;
 const HEADERS = { 'content-type': 'text/event-stream; charset=utf-8', 'x-accel-buffering': 'no' };
 
 /** Returns the resume token in the ID of an event. Throws INVALID_REQUEST. */
@@ -29,6 +34,9 @@ export function tokenOf(id: string): Buffer {
 /** Returns the ID of an event for a resume token, or undefined if that is empty. */
 export const idOf = (token: Uint8Array): string | undefined =>
   token.length === 0 ? undefined : Buffer.from(token).toString('base64url');
+
+const escapeInJson = (character: string): string =>
+  `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 export interface ServerEvent {
   /** An event without a name goes to `EventSource.onmessage`. */
@@ -79,7 +87,8 @@ export class EventStream {
   }
 
   #format({ name, id = this.#lastId, json }: ServerEvent): string {
-    return `${name === undefined ? '' : `event: ${name}\n`}${id === undefined ? '' : `id: ${id}\n`}data: ${json}\n\n`;
+    const data = json.replace(UNICODE_LINE_BREAKS, escapeInJson);
+    return `${name === undefined ? '' : `event: ${name}\n`}${id === undefined ? '' : `id: ${id}\n`}data: ${data}\n\n`;
   }
 
   #write(text: string, written?: () => void): void {
