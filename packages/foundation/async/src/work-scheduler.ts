@@ -86,7 +86,7 @@ export const MAX_QUEUE_MS = 1_000;
  */
 export const MAX_BLOCKED_MS = 3_000;
 /** A call that has waited for this part of its timeout is not started, because it would hardly finish. */
-const WAIT_PART = 1 / 2;
+export const WAIT_PART = 1 / 2;
 /** An owner with less waiting work is light. Its queue is old only if the whole node has been slow. */
 const MIN_REFUSED_QUEUE = 16;
 /**
@@ -120,8 +120,11 @@ export interface RefusableCall {
 }
 
 export interface EventLoop {
-  /** Runs `callback` once the pending I/O is handled, like `setImmediate`. */
-  nextTurn(callback: () => void): void;
+  /**
+   * Runs `callback` once the pending I/O is handled, like `setImmediate`. `skippedCount` is the number of
+   * further iterations that the loop has run first, by default 0.
+   */
+  nextTurn(callback: (skippedCount?: number) => void): void;
   /** Runs `callback` after all pending microtasks and those that they add, but before any other event. */
   afterMicrotasks(callback: () => void): void;
   /** Returns the CPU time that the process has used, in ms. By default, it never waits for the CPU. */
@@ -340,9 +343,9 @@ export class WorkScheduler {
     this.#loop.nextTurn(this.#beginTurn);
   }
 
-  readonly #beginTurn = (): void => {
+  readonly #beginTurn = (skippedCount = 0): void => {
     if (this.#catchUpTurns === 0) this.#fullTurns = this.#isOutOfTime ? this.#fullTurns + 1 : 0;
-    this.#planCatchUp();
+    this.#planCatchUp(skippedCount);
     this.#isOutOfTime = false;
     this.#responseCount = 0;
     this.#turnStartMs = undefined;
@@ -354,10 +357,13 @@ export class WorkScheduler {
     else this.#waiting.clear();
   };
 
-  /** Decides whether this turn catches up. A turn that does so never waits, so the node loses no time. */
-  #planCatchUp(): void {
+  /**
+   * Decides whether this turn catches up. A turn that does so never waits, so the node loses no time. Skipped
+   * iterations have started no work either, so they replace such turns.
+   */
+  #planCatchUp(skippedCount: number): void {
     const isBehind = this.#fullTurns > 0 && this.#clock.monotonicMs() - this.#stoppedMs > CATCH_UP_MS;
-    if (!isBehind || this.#catchUpTurns === MAX_CATCH_UP_TURNS) this.#pause([]);
+    if (!isBehind || this.#catchUpTurns + skippedCount >= MAX_CATCH_UP_TURNS) this.#pause([]);
     else if (this.#catchUpTurns === 0) this.#pause(this.#longestQueues());
     this.#catchUpTurns = this.#paused.length === 0 ? 0 : this.#catchUpTurns + 1;
   }

@@ -36,10 +36,10 @@ describe('the work scheduler', () => {
   });
 
   /** Runs one turn, and returns how long it took. */
-  function turn(): number {
+  function turn(skippedCount = 0): number {
     const startMs = nowMs;
     for (const callback of loop.callbacks()) {
-      callback();
+      callback(skippedCount);
       while (ticks.length > 0) ticks.shift()!();
     }
     return nowMs - startMs;
@@ -366,6 +366,15 @@ describe('the work scheduler', () => {
       nowMs += CATCH_UP_MS + 1;
       turn();
       expect(count(started, 'heavy')).to.equal(TURN_MS);
+    });
+
+    it('does not leave out work if the event loop has skipped as many turns to accept connections', () => {
+      for (let at = 0; at < 1_000; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
+      turn();
+      nowMs += CATCH_UP_MS + 1;
+      expect(turn(MAX_CATCH_UP_TURNS)).to.equal(TURN_MS);
+      nowMs += CATCH_UP_MS + 1;
+      expect(turn(MAX_CATCH_UP_TURNS - 1)).to.equal(0);
     });
 
     it('starts the work of the longest queue again after one short turn', () => {

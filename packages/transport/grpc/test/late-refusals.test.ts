@@ -8,15 +8,14 @@ import {
 } from '../src/server/late-refusals.ts';
 
 describe('the refusals on connections with one call at a time', () => {
-  const USED = {};
   let clock: SimClock;
   let late: LateRefusals;
   /** Each refusal's time since the arrival of its call. */
   let delaysMs: number[];
 
-  function arrive(timeoutMs: number, connection: object = USED): () => void {
+  function arrive(timeoutMs: number): () => void {
     const arrivedMs = clock.monotonicMs();
-    return late.onArrived(connection, timeoutMs, () => delaysMs.push(clock.monotonicMs() - arrivedMs));
+    return late.onArrived(timeoutMs, () => delaysMs.push(clock.monotonicMs() - arrivedMs));
   }
 
   function useUpPromptRefusals(): void {
@@ -27,7 +26,6 @@ describe('the refusals on connections with one call at a time', () => {
   beforeEach(() => {
     [clock, delaysMs] = [new SimClock(), []];
     late = new LateRefusals(clock);
-    arrive(1_000);
   });
 
   it('are sent at once while they are few', async () => {
@@ -43,11 +41,5 @@ describe('the refusals on connections with one call at a time', () => {
     for (const refuse of [waiting, overdue, arrive(Infinity)]) refuse();
     await clock.advance(10_000);
     expect(delaysMs).to.deep.equal([500, 750, MAX_REFUSAL_DELAY_MS]);
-  });
-
-  it('are never late for the first call of a connection', () => {
-    useUpPromptRefusals();
-    arrive(1_000, {})();
-    expect(delaysMs).to.deep.equal([0]);
   });
 });

@@ -4,6 +4,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { AcceptQueue, BACKLOG } from './accept-queue.ts';
 import { countAcceptedConnection } from './pending-connections.ts';
 import { TlsAcceptor, type ClientAuth, type TlsAcceptorOptions } from './security/tls-acceptor.ts';
 import type { TlsMaterial } from './security/tls-material.ts';
@@ -34,6 +35,8 @@ export interface PeerConnection {
   readonly certificate: X509Certificate | undefined;
   /** Missing in the simulator, and for calls that other nodes forward. */
   readonly socket?: Socket;
+  /** An estimate of the time for which a connection without TLS has waited in the kernel, in ms. */
+  readonly acceptWaitMs?: number;
   /** The owner of the latest call, which authentication sets. New calls wait in this owner's queue. */
   owner?: string;
   /** True if the latest call was a request of the HTTP API. */
@@ -60,12 +63,6 @@ type OnConnection = (socket: Socket, peer: PeerConnection) => void;
  */
 export type ConnectionThrottle = (remoteAddress: string) => number;
 
-/**
- * How many connections may wait in the kernel, unless `net.core.somaxconn` is lower. A client whose
- * connection finds no room tries again only after a second. In a longer queue, most connections of a flood
- * would time out before they are accepted.
- */
-const BACKLOG = 1_024;
 /** Time that a connection waits for `serve`, in ms. */
 const EARLY_MS = 300;
 /** Timeout for the TLS handshake, in ms. */
@@ -73,6 +70,7 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 export class ConnectionAcceptor {
   readonly #options: ConnectionAcceptorOptions;
+  readonly #queue = new AcceptQueue();
   readonly #sockets = new Set<Socket>();
   readonly #perAddress = new Map<string, number>();
   readonly #tls: TlsAcceptor | undefined;
@@ -164,6 +162,7 @@ export class ConnectionAcceptor {
 
   #accept(socket: Socket): void {
     countAcceptedConnection();
+    const waitMs = this.#queue.onAccepted(performance.now());
     if (!this.#hasDescriptors(socket) || !this.#mayConnect(socket)) {
       socket.destroy();
       return;
@@ -179,17 +178,17 @@ export class ConnectionAcceptor {
       return;
     }
     if (this.#onConnection === undefined) this.#wait(socket);
-    if (this.#tls === undefined) this.#admit(socket, undefined);
+    if (this.#tls === undefined) this.#admit(socket, undefined, waitMs);
     else this.#tls.accept(socket);
   }
 
-  #admit(socket: Socket, certificate: X509Certificate | undefined): void {
+  #admit(socket: Socket, certificate: X509Certificate | undefined, acceptWaitMs = 0): void {
     const { remoteAddress } = socket;
     if (remoteAddress === undefined || socket.destroyed) {
       socket.destroy();
       return;
     }
-    const peer = { remoteAddress, certificate, socket };
+    const peer = { remoteAddress, certificate, socket, acceptWaitMs };
     if (this.#onConnection !== undefined) {
       this.#onConnection(socket, peer);
       return;

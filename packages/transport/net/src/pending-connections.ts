@@ -28,9 +28,12 @@ export function countAcceptedConnection(): void {
   acceptedCount += 1;
 }
 
-/** Returns a function like `setImmediate`, which skips iterations in which a connection is accepted. */
+/**
+ * Returns a function like `setImmediate`, which skips iterations in which a connection is accepted, and tells
+ * the callback their number.
+ */
 export function afterPendingConnections({ maxDelayMs, burstCount, perSecond } = LIMITS): (
-  callback: () => void,
+  callback: (skippedCount: number) => void,
 ) => void {
   const credit = TokenBucket.full(perSecond, (1_000 * burstCount) / perSecond, performance.now());
 
@@ -43,12 +46,15 @@ export function afterPendingConnections({ maxDelayMs, burstCount, perSecond } = 
   return (callback) => {
     let seenCount = acceptedCount;
     let endMs: number | undefined;
+    let skippedCount = 0;
     const maySkip = (nowMs: number): boolean => nowMs < (endMs ??= nowMs + maxDelayMs) && takeCredit(nowMs);
     const check = (): void => {
       const mayHaveMore = acceptedCount !== seenCount;
       seenCount = acceptedCount;
-      if (mayHaveMore && maySkip(performance.now())) setImmediate(check);
-      else callback();
+      if (mayHaveMore && maySkip(performance.now())) {
+        skippedCount += 1;
+        setImmediate(check);
+      } else callback(skippedCount);
     };
     setImmediate(check);
   };

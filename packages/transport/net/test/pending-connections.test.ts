@@ -8,6 +8,8 @@ const LIMITS = { maxConnections: Infinity, maxConnectionsPerIp: Infinity, maxDes
 describe('connections that have arrived during a long turn', () => {
   let acceptor: ConnectionAcceptor;
   let acceptedCount: number;
+  let skippedCount: number;
+  let waitsMs: (number | undefined)[];
 
   /** Returns how many connections are accepted before the next turn. */
   async function acceptedBeforeTurn(maxDelayMs: number, burstCount: number): Promise<number> {
@@ -17,18 +19,23 @@ describe('connections that have arrived during a long turn', () => {
     // This process stands still while another one connects.
     execFileSync(process.execPath, ['-e', program]);
     const nextTurn = afterPendingConnections({ maxDelayMs, burstCount, perSecond: 0.001 });
-    return new Promise((resolve) => nextTurn(() => resolve(acceptedCount)));
+    return new Promise((resolve) =>
+      nextTurn((count) => {
+        skippedCount = count;
+        resolve(acceptedCount);
+      }),
+    );
   }
 
   beforeEach(() => {
-    acceptedCount = 0;
+    [acceptedCount, waitsMs] = [0, []];
     acceptor = new ConnectionAcceptor({
       limits: LIMITS,
       tls: undefined,
       alpn: [],
       onNotAccepted: () => undefined,
     });
-    acceptor.serve(() => (acceptedCount += 1));
+    acceptor.serve((_, { acceptWaitMs }) => (acceptedCount = waitsMs.push(acceptWaitMs)));
   });
   afterEach(() => {
     acceptor.destroyConnections();
@@ -37,6 +44,13 @@ describe('connections that have arrived during a long turn', () => {
 
   it('are all accepted before the next turn', async () => {
     expect(await acceptedBeforeTurn(Infinity, COUNT)).to.equal(COUNT);
+    expect(skippedCount).to.equal(COUNT);
+  });
+
+  it('have waited for those ahead of them', async () => {
+    await acceptedBeforeTurn(Infinity, COUNT);
+    expect(waitsMs[0]).to.equal(0);
+    expect(waitsMs.at(-1)).to.be.above(waitsMs[1]!);
   });
 
   it('delay the next turn only for a limited time', async () => {

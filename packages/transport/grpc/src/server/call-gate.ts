@@ -9,6 +9,7 @@ import type { ServiceDefinition } from '@grpc/grpc-js';
 import {
   ConcurrencyLimits,
   MAX_URGENT_BYTES,
+  WAIT_PART,
   type Flow,
   type Priority,
   type RefusableCall,
@@ -133,6 +134,13 @@ function gatedMethod(
   return { priority: 'new', hasUrgentRequests, limits: new ConcurrencyLimits(clock) };
 }
 
+type Start = RefusableCall['start'];
+
+interface GatedCall extends RefusableCall {
+  /** True if the call has used up too much of its time before it arrived. */
+  readonly isStale: boolean;
+}
+
 export class CallGate {
   readonly scheduler: WorkScheduler;
   readonly #scheduling: CallScheduling;
@@ -141,6 +149,7 @@ export class CallGate {
   readonly #clock: Clock;
   readonly #methods = new Map<string, GatedMethod>();
   readonly #connectionIds = new WeakMap<PeerConnection, number>();
+  readonly #usedConnections = new WeakSet<PeerConnection>();
   #connectionCount = 0;
   #refusalCount = 0;
 
@@ -165,25 +174,19 @@ export class CallGate {
 
   /** Starts the call when it has its turn, unless it is refused or closed before. */
   accept(call: ArrivingCall): void {
-    const { connection, session, timeoutMs } = call;
+    const { session } = call;
     const { priority, hasUrgentRequests, limits } = this.#methods.get(call.path) ?? UNKNOWN_METHOD;
     const flow = this.#scheduling.forwardedFlow?.(call.headers) ?? this.#flowOf(call);
-    const isUrgent = priority === 'urgent';
     const start = (waitedMs: number): void => {
-      if (call.isClosed) return;
-      const onEnd = limits?.start(flow, timeoutMs);
-      if (session !== undefined) this.#held.onStarted(waitedMs);
+      const onEnd = limits?.start(flow, call.timeoutMs);
       call.start(new CallTurns(this, flow, hasUrgentRequests), waitedMs, onEnd);
     };
-    const refuse =
+    const gated =
       session === undefined
-        ? this.#late.onArrived(connection, timeoutMs, () => call.isClosed || call.refuse(this.nextRefusal()))
-        : () => this.#refuseAndCount(call, session, isUrgent);
-    if (session !== undefined) this.#held.onArrived(session, isUrgent);
-    const isStale =
-      timeoutMs < Infinity && !isUrgent && session !== undefined && this.#held.sendsBacklog(session);
-    if (isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
-    else this.admit(flow, priority, { timeoutMs, blocksConnection: session === undefined, start, refuse });
+        ? this.#onlyCallOfConnection(call, start)
+        : this.#callOfSession(call, session, priority === 'urgent', start);
+    if (gated.isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, gated);
+    else this.admit(flow, priority, gated);
   }
 
   /** Starts a call or its request now or later. It may be refused, unless another node has forwarded it. */
@@ -196,6 +199,44 @@ export class CallGate {
 
   nextRefusal(): ThrottledError {
     return REFUSALS[this.#refusalCount++ % REFUSALS.length]!;
+  }
+
+  #callOfSession(call: ArrivingCall, session: HeldSession, isUrgent: boolean, start: Start): GatedCall {
+    const { timeoutMs } = call;
+    this.#held.onArrived(session, isUrgent);
+    return {
+      timeoutMs,
+      isStale: timeoutMs < Infinity && !isUrgent && this.#held.sendsBacklog(session),
+      start: (waitedMs) => {
+        if (call.isClosed) return;
+        this.#held.onStarted(waitedMs);
+        start(waitedMs);
+      },
+      refuse: () => this.#refuseAndCount(call, session, isUrgent),
+    };
+  }
+
+  /**
+   * The first call has waited in the kernel with its connection. If it missed its deadline, its client would
+   * replace the connection, and so keep the kernel's queue full for all others. A refusal keeps it open.
+   */
+  #onlyCallOfConnection(call: ArrivingCall, start: Start): GatedCall {
+    const { connection, timeoutMs } = call;
+    const isFirst = !this.#usedConnections.has(connection);
+    if (isFirst) this.#usedConnections.add(connection);
+    const acceptWaitMs = isFirst ? (connection.acceptWaitMs ?? 0) : 0;
+    const refuse = (): void => {
+      if (!call.isClosed) call.refuse(this.nextRefusal());
+    };
+    return {
+      timeoutMs: timeoutMs - acceptWaitMs,
+      isStale: acceptWaitMs > timeoutMs * WAIT_PART,
+      blocksConnection: true,
+      start: (waitedMs) => {
+        if (!call.isClosed) start(acceptWaitMs + waitedMs);
+      },
+      refuse: isFirst ? refuse : this.#late.onArrived(timeoutMs, refuse),
+    };
   }
 
   #refuseAndCount(call: ArrivingCall, session: HeldSession, isUrgent: boolean): void {

@@ -18,7 +18,6 @@ export const MAX_REFUSAL_DELAY_MS = 2_000;
 
 export class LateRefusals {
   readonly #clock: Clock;
-  readonly #usedConnections = new WeakSet<object>();
   #windowEndMs = -Infinity;
   #windowCount = 0;
 
@@ -30,12 +29,8 @@ export class LateRefusals {
    * Call this when a call arrives, with its timeout, which may be Infinity. Returns a function that calls
    * `refuse` at once or later.
    */
-  onArrived(connection: object, timeoutMs: number, refuse: () => void): () => void {
-    // The first call of a connection has also waited in the kernel, so its time may be nearly up.
-    const maxDelayMs = this.#usedConnections.has(connection)
-      ? Math.min(timeoutMs * TIMEOUT_PART, MAX_REFUSAL_DELAY_MS)
-      : 0;
-    this.#usedConnections.add(connection);
+  onArrived(timeoutMs: number, refuse: () => void): () => void {
+    const maxDelayMs = Math.min(timeoutMs * TIMEOUT_PART, MAX_REFUSAL_DELAY_MS);
     const latestMs = this.#clock.monotonicMs() + maxDelayMs;
     return () => this.#send(latestMs, refuse);
   }
