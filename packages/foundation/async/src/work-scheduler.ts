@@ -111,8 +111,9 @@ export interface RefusableCall {
   readonly timeoutMs: number;
   /**
    * True if the connection can bring no other call while this one waits. A wait then slows the client down at
-   * no cost, whereas a refusal frees the connection for the next call. So such a call is refused after
-   * its own wait of `MAX_BLOCKED_MS`, and not for the age of the queue.
+   * no cost, whereas a refusal frees the connection for the next call. So such a call is refused after its
+   * own wait of `MAX_BLOCKED_MS`, and not for the age of the queue. That refusal must be cheap: it does not
+   * count against the turn, because the expired calls at the head of the queue could use up every turn.
    */
   readonly blocksConnection?: boolean;
   start(waitedMs: number): void;
@@ -178,6 +179,8 @@ export class WorkScheduler {
   #runningSinceCpuMs = 0;
   #runningWaitedMs = 0;
   #runningPrepaidMs = 0;
+  /** True if the time of the running work does not count against the turn. */
+  #extendsTurn = false;
   #refusedCount = 0;
   #startedCount = 0;
   #waitedMs = 0;
@@ -279,8 +282,11 @@ export class WorkScheduler {
     if (isHeavy && this.#isFull(flow, priority, own, maxAgeMs)) this.refuse(flow, call);
     else {
       this.enqueue(flow, priority, (waitedMs) => {
-        if (waitedMs > maxWaitMs) this.refuse(flow, call);
-        else call.start(waitedMs);
+        if (waitedMs <= maxWaitMs) call.start(waitedMs);
+        else {
+          this.#extendsTurn = blocksConnection;
+          this.refuse(flow, call);
+        }
       });
     }
   }
@@ -410,6 +416,8 @@ export class WorkScheduler {
     const lane = this.#running;
     if (lane === undefined) return;
     this.#running = undefined;
+    if (this.#extendsTurn) this.#turnStartMs! += nowMs - this.#runningSinceMs;
+    this.#extendsTurn = false;
     // The clock includes waits for the CPU, and the CPU time includes other threads. A lane that paid for a
     // wait of 100 ms would stand still until each other lane had used as much.
     const measuredMs = Math.min(nowMs - this.#runningSinceMs, cpuMs - this.#runningSinceCpuMs);

@@ -284,6 +284,20 @@ describe('the work scheduler', () => {
     expect(started).to.include.members(['light', 'new']);
   });
 
+  it('does not spend a turn on the expired calls of blocked connections', () => {
+    const refuse = (): void => void (nowMs += 1);
+    const blocking = (timeoutMs: number): void =>
+      scheduler.admit(HEAVY, 'new', { timeoutMs, blocksConnection: true, start: work('fresh', 1), refuse });
+    call(HEAVY, TURN_MS);
+    for (let at = 0; at < 4 * TURN_MS; at++) blocking(100);
+    for (let at = 0; at < 4 * TURN_MS; at++) blocking(30_000);
+    nowMs += 100;
+    // The first turn catches up.
+    turn();
+    turn();
+    expect(count(started, 'fresh')).to.equal(TURN_MS);
+  });
+
   it('limits an owner that uses a new lane for each call, and admits the others meanwhile', () => {
     call(HEAVY, TURN_MS);
     for (let lane = 0; lane < 20_000; lane++) call(flow('heavy', lane), 0);
