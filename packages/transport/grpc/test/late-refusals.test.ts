@@ -5,6 +5,7 @@ import {
   MAX_REFUSAL_DELAY_MS,
   PROMPT_REFUSALS,
   REFUSAL_WINDOW_MS,
+  REFUSALS_PER_ITERATION,
 } from '../src/server/late-refusals.ts';
 
 describe('the refusals on connections with one call at a time', () => {
@@ -41,5 +42,15 @@ describe('the refusals on connections with one call at a time', () => {
     for (const refuse of [waiting, overdue, arrive(Infinity)]) refuse();
     await clock.advance(10_000);
     expect(delaysMs).to.deep.equal([500, 750, MAX_REFUSAL_DELAY_MS]);
+  });
+
+  it('let other events run between them if many are due together', async () => {
+    useUpPromptRefusals();
+    const events: number[] = [];
+    for (let at = 0; at <= 2 * REFUSALS_PER_ITERATION; at++)
+      late.onArrived(1_000, () => events.push(clock.events))();
+    await clock.advance(750);
+    const counts = [...new Set(events)].map((event) => events.filter((each) => each === event).length);
+    expect(counts).to.deep.equal([REFUSALS_PER_ITERATION, REFUSALS_PER_ITERATION, 1]);
   });
 });

@@ -1,6 +1,6 @@
 export { ArrivingGrpcCall, refusalStatus } from './arriving-grpc-call.ts';
 export { AdaptedCall, type AdaptedRequest, type RegisteredMethod } from './adapted-call.ts';
-export { REFUSALS, CallGate, type ArrivingCall, type CallScheduling, type CallTurns } from './call-gate.ts';
+export { REFUSALS, CallGate, type ArrivingCall, type CallTurns } from './call-gate.ts';
 export {
   chargeCall,
   chargeConnection,

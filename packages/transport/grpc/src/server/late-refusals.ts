@@ -5,7 +5,8 @@
 // has its response, so a late response slows the client down.
 //
 // Contract: the first `PROMPT_REFUSALS` of each `REFUSAL_WINDOW_MS` are sent at once. The others are sent
-// later, but before the deadlines of their calls, so that the client learns that nothing was done.
+// later, but before the deadlines of their calls, so that the client learns that nothing was done. A node
+// that cannot keep up with those misses some deadlines, instead of delaying its other clients.
 
 import type { Clock } from '@tidemark/core';
 
@@ -15,9 +16,13 @@ export const PROMPT_REFUSALS = 20;
 const TIMEOUT_PART = 3 / 4;
 /** This limit is for the many HTTP clients that do not send their timeout. */
 export const MAX_REFUSAL_DELAY_MS = 2_000;
+/** Calls that have arrived together are due together, and each refusal brings the next call. */
+export const REFUSALS_PER_ITERATION = 50;
 
 export class LateRefusals {
   readonly #clock: Clock;
+  /** Each connection has at most one refusal in this queue. */
+  readonly #due: (() => void)[] = [];
   #windowEndMs = -Infinity;
   #windowCount = 0;
 
@@ -38,7 +43,17 @@ export class LateRefusals {
   #send(latestMs: number, refuse: () => void): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#windowEndMs) [this.#windowEndMs, this.#windowCount] = [nowMs + REFUSAL_WINDOW_MS, 0];
-    if (++this.#windowCount <= PROMPT_REFUSALS || latestMs <= nowMs) refuse();
-    else this.#clock.setTimer(Math.ceil(latestMs - nowMs), refuse);
+    if (++this.#windowCount <= PROMPT_REFUSALS) refuse();
+    else this.#clock.setTimer(Math.max(0, Math.ceil(latestMs - nowMs)), () => this.#onDue(refuse));
   }
+
+  #onDue(refuse: () => void): void {
+    if (this.#due.push(refuse) === 1) this.#clock.setTimer(0, this.#sendDue);
+  }
+
+  readonly #sendDue = (): void => {
+    const refusals = this.#due.splice(0, REFUSALS_PER_ITERATION);
+    if (this.#due.length > 0) this.#clock.setTimer(0, this.#sendDue);
+    for (const refuse of refusals) refuse();
+  };
 }
