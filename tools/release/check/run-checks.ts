@@ -1,6 +1,6 @@
 // Runs the release checks that have not passed on a commit yet, one at a time and each in a new clone.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf, UsageError, type Verdict } from '@tidemark/harness';
 import type { Check, CheckContext } from './check.ts';
@@ -28,6 +28,8 @@ export interface Invocation {
 /** The verdict is about the selected checks. A failed check does not prevent the later ones. */
 export async function runChecks(invocation: Invocation): Promise<Verdict> {
   const { repository, checks, signal, say } = invocation;
+  // This folder is also TMPDIR of the checks. If they run as root, they start PostgreSQL as another user.
+  chmodSync(invocation.scratch, 0o711);
   adoptTable(invocation);
   const results = resultsOf(repository, invocation.commit);
   const selected = select(invocation, results);

@@ -172,6 +172,11 @@ describe('make release-check @extended', () => {
     expect(ran).to.deep.equal([]);
   });
 
+  it('lets other users reach their own temporary folders, as PostgreSQL must', async () => {
+    await invoke([fake('a', ({ run }) => run('stat', '--format=%A', '..'))]);
+    expect(page()).to.include('| passed: drwx--x--x |');
+  });
+
   it('ends the processes of an interrupted check, and continues after its completed parts', async () => {
     const pidFile = join(scratch, 'pid');
     const long = (script: string): Check =>
