@@ -63,7 +63,7 @@ const allTests: Check = {
  * Runs the extended tests of some files, by default on the oldest Node, where `make test` leaves them out.
  */
 const extendedTests = (
-  files: string,
+  files: readonly string[],
   variables: Record<string, string> = {},
   major = OLDEST_NODE,
 ): Check['run'] =>
@@ -72,7 +72,7 @@ const extendedTests = (
     Object.assign(context.environment, variables);
     await context.run('make', 'build');
     const runner = ['node', 'tools/build/run-tests.js', '--extended'];
-    const output = await context.run(...runner, `test/integration/${files}.test.ts`);
+    const output = await context.run(...runner, ...files.map((file) => `test/integration/${file}.test.ts`));
     return `${testFigures(output, 1)}; Node ${version}`;
   };
 
@@ -80,27 +80,29 @@ const contract: Check = {
   name: 'contract',
   title: "The libraries' contract",
   needs: CLIENT_TOOLS,
-  run: extendedTests('libraries/{topics,queues,clients,failover,metadata-version-4}'),
+  run: extendedTests(
+    ['topics', 'queues', 'clients', 'failover', 'metadata-version-4'].map((name) => `libraries/${name}`),
+  ),
 };
 
 const http: Check = {
   name: 'http',
   title: 'The HTTP API with other clients and nginx',
   needs: HTTP_CLIENTS,
-  run: extendedTests('http/*'),
+  run: extendedTests(['http/*']),
 };
 
 const outbox: Check = {
   name: 'outbox',
   title: `The outbox under faults, with \`OUTBOX_ROWS=${OUTBOX_ROWS}\``,
   needs: POSTGRESQL,
-  run: extendedTests('outbox/faults', { OUTBOX_ROWS }),
+  run: extendedTests(['outbox/faults'], { OUTBOX_ROWS }),
 };
 
 const prices: Check = {
   name: 'prices',
   title: 'The memory of every request, with `PRICES=all`',
-  run: extendedTests('memory/prices', { PRICES: 'all' }, NODE_OF_IMAGE),
+  run: extendedTests(['memory/prices'], { PRICES: 'all' }, NODE_OF_IMAGE),
 };
 
 /** Installs Node from the npm registry unless the PATH has this major version. Returns the exact version. */

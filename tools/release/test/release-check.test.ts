@@ -25,6 +25,29 @@ describe('the release checks', () => {
     expect(read(PAGE)).to.include(BEGIN).and.include(END);
   });
 
+  it('name files of extended tests that exist', async () => {
+    const checks = releaseChecks().filter(({ name }) => /^(contract|http|outbox|prices)$/.test(name));
+    const patterns: string[] = [];
+    for (const check of checks) {
+      await check.run({
+        commit: '00000000',
+        folder: '',
+        environment: {},
+        run(...command) {
+          if (command.includes('--extended')) patterns.push(...command.slice(3));
+          // The checks look for the version of Node that they need.
+          return Promise.resolve('v20.0.0\nv24.0.0\n1 passed, 0 failed\n');
+        },
+        part: (_name, work) => work(),
+      });
+    }
+    expect(patterns).to.have.lengthOf.at.least(4);
+    for (const pattern of patterns) {
+      const path = new URL(`../../../${pattern.replace('*.test.ts', '')}`, import.meta.url);
+      expect(existsSync(path), pattern).to.equal(true);
+    }
+  });
+
   it('do not count skipped or missing tests as passed', () => {
     expect(testFigures('5 passed, 0 failed\n2 passed, 0 failed\n', 2)).to.equal('7 tests, none skipped');
     expect(() => testFigures('2 passed, 0 failed, 1 skipped\n', 1)).to.throw('1 skipped');
