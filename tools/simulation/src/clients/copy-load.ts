@@ -10,6 +10,7 @@ import { CopyDatabase } from './copy-database.ts';
 import { COPY_TARGET_TOPICS, CopyHistory, COPY_SOURCE_TOPIC } from './copy-history.ts';
 import { CopyWorker } from './copy-worker.ts';
 import { type GroupProtocolChoice } from './group-protocol.ts';
+import { InterruptedCommits } from './interrupted-commits.ts';
 import { TopicChanges } from './topic-changes.ts';
 import { TopicWriter } from './topic-writer.ts';
 
@@ -25,6 +26,11 @@ export interface CopyLoadOptions {
    * saved runs: none.
    */
   readonly preparedOneIn?: number;
+  /**
+   * In one in this number of commits, the coordinator and the worker crash. Undefined, also in older saved
+   * runs: in none.
+   */
+  readonly interruptedOneIn?: number | undefined;
   /** The protocol of the workers' group. Undefined, also in older saved runs: classic. */
   readonly protocol?: GroupProtocolChoice | undefined;
 }
@@ -33,6 +39,8 @@ const AUDITOR = 'copy-auditor';
 const AFTER_ERROR_MS = 50;
 /** After the end of all faults. */
 const LAST_PREPARED_MS = 5_000;
+
+const transactionalIdOf = (at: number): string => `copier-${at + 1}`;
 
 export class CopyLoad {
   readonly #world: SimWorld;
@@ -45,6 +53,7 @@ export class CopyLoad {
   readonly #writer: TopicWriter;
   /** The running processes of each transactional ID. */
   readonly #workers: readonly Set<CopyWorker>[];
+  readonly #interruptions: InterruptedCommits | undefined;
   #starts = 0;
   #faultsStopped = false;
   #canPrepare = true;
@@ -60,6 +69,15 @@ export class CopyLoad {
     this.#topics = new TopicChanges(world, network, topics, options.partitions, prng.fork('topics'));
     this.#writer = new TopicWriter(world, network, this.#history, COPY_SOURCE_TOPIC, prng.fork('writer'));
     this.#workers = Array.from({ length: options.workers }, () => new Set());
+    if (options.interruptedOneIn === undefined) return;
+    const replaceProducer = (transactionalId: string): void =>
+      this.#replace(this.#workers.findIndex((_, at) => transactionalIdOf(at) === transactionalId));
+    this.#interruptions = new InterruptedCommits(
+      world,
+      { oneIn: options.interruptedOneIn, replaceProducer },
+      prng.fork('interruptions'),
+    );
+    network.observers.push(this.#interruptions);
   }
 
   /** The names of the client processes. */
@@ -78,6 +96,7 @@ export class CopyLoad {
 
   stopFaults(): void {
     this.#faultsStopped = true;
+    this.#interruptions?.stop();
     // Later pauses and ends of processes in prepared transactions would delay the last copies for too long.
     this.#world.clock.after(LAST_PREPARED_MS, () => (this.#canPrepare = false));
     void this.#topics.settle(false);
@@ -102,7 +121,7 @@ export class CopyLoad {
     const running = this.#workers[at]!;
     const options = {
       name: `copier-${at + 1}.${start}`,
-      transactionalId: `copier-${at + 1}`,
+      transactionalId: transactionalIdOf(at),
       preparedOneIn: () => (this.#canPrepare ? (this.#options.preparedOneIn ?? 0) : 0),
       database: this.#database,
       protocol: this.#options.protocol,
@@ -126,14 +145,19 @@ export class CopyLoad {
     this.#world.clock.after((prng.below(2_000) * this.#options.changePauseMs) / 1_000, () => {
       if (this.#faultsStopped) return;
       const at = prng.below(this.#workers.length);
-      if (!prng.chance(3)) {
-        const running = this.#workers[at]!;
-        for (const worker of running) worker.kill();
-        running.clear();
-      }
-      this.#start(at);
+      if (prng.chance(3)) this.#start(at);
+      else this.#replace(at);
       this.#change();
     });
+  }
+
+  #replace(at: number): void {
+    const running = this.#workers[at];
+    // Other jobs of the run have transactions, too.
+    if (running === undefined) return;
+    for (const worker of running) worker.kill();
+    running.clear();
+    this.#start(at);
   }
 
   async #audit(): Promise<void> {

@@ -14,10 +14,10 @@ const mutants: readonly Mutant[] = [
     find: 'this.#decided.push({ transactionalId, offset });',
     replace: 'this.#events.onDecided({ transactionalId, transaction: value });',
     expected: TORN,
-    // A coordinator must lose the decision after some of its markers were written. The runs of this profile
-    // have more faults.
+    // A coordinator must lose the decision after some of its markers were written, which is the aim of
+    // `InterruptedCommits`. The runs of this profile have more faults.
     profile: 'clients',
-    seeds: 520,
+    seeds: 120,
     clients: 'copies',
   },
   {

@@ -175,6 +175,7 @@ function drawCopies(prng: SimPrng): CopyLoadOptions {
     pauseMs: 20 + prng.below(60),
     changePauseMs: [600, 1_500, 4_000][prng.below(3)]!,
     preparedOneIn: prng.chance(2) ? 3 : 0,
+    interruptedOneIn: prng.chance(2) ? 3 : undefined,
   };
 }
 
