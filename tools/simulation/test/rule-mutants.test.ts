@@ -132,6 +132,15 @@ const MUTANTS_BY_TEST: MutantsByTest = {
       title: 'in a full namespace',
     },
   ],
+  'packages/engine/delivery/test/job-events/event-log-session.test.ts': [
+    {
+      name: 'an append of job events with an unknown outcome is repeated',
+      file: 'packages/engine/delivery/src/job-events/event-log-session.ts',
+      find: 'if (stored !== undefined)',
+      replace: 'if (false)',
+      title: 'whose response is lost',
+    },
+  ],
   'packages/engine/log/test/compaction.test.ts': [
     {
       name: 'a jump of the clocks lets compaction remove record IDs',

@@ -19,13 +19,6 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     expected: REPEATED_JOB,
   },
   {
-    name: 'job events: an append with an unknown outcome is repeated',
-    file: 'delivery/dist/job-events/event-log-session.js',
-    find: 'if (stored !== undefined)',
-    replace: 'if (false)',
-    expected: ['job-ended-twice'],
-  },
-  {
     name: 'job events: the result of another job is stored',
     file: 'queue/dist/record-transitions.js',
     find: 'member, worker, result, transaction,',
