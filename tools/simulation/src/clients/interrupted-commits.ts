@@ -47,7 +47,7 @@ export class InterruptedCommits implements RequestObserver {
   #interrupt(coordinator: SimHost, transactionalId: string): void {
     const { clock, hosts, network, work } = this.#world;
     const others = hosts.filter((host) => host !== coordinator);
-    const reachable = others[this.#prng.below(Math.max(1, others.length))];
+    const reachable = this.#prng.pick(others);
     const cutOff = others.filter((host) => host !== reachable);
     clock.trace.note('interrupted commit', coordinator.id, transactionalId);
     work.faults++;
