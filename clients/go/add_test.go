@@ -67,6 +67,7 @@ func TestARepeatedAddHasItsRetryIDAndAgeAndStopsWhenItIsRefused(t *testing.T) {
 		call, first := w.acceptAdd(``)
 		call.fail(codes.ResourceExhausted, "THROTTLING_QUOTA_EXCEEDED")
 		call, second := w.acceptAdd(``)
+		synctest.Wait() // The broker's last frames arrive during the call, which is the case that takes longest.
 		began := time.Now()
 		call.host.isFrozen.Store(true)
 		call, third := w.acceptAdd(`jobs {retry_id: "` + first.Jobs[0].RetryId + `"}`)

@@ -70,8 +70,12 @@ func (c *Client) invoke(ctx context.Context, call call) error {
 			call.prepare()
 		}
 		upload := time.Duration(proto.Size(call.request)) * uploadTimePerByte
+		patience := callPatience + retrier.extraPatience()
 		// Only a retry waits for a slow upload, so that a frozen broker delays a large call no longer than others.
-		patience := callPatience + retrier.extraPatience() + upload*time.Duration(min(retrier.failures, 1))
+		// The watch rounds up to its interval, which a small request must not add.
+		if retrier.failures > 0 {
+			patience += upload.Truncate(watchInterval)
+		}
 		var receiver peer.Peer
 		err := c.attempt(ctx, timeout+upload, patience, func(ctx context.Context, conn *connection) error {
 			var trailer metadata.MD
