@@ -16,7 +16,7 @@
 // stored. The same applies after the topic was deleted and recreated.
 import { invariant, MAX_INT32, type TidemarkError } from '@tidemark/core';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
-import type { ProducerBatch } from './producer-batch.ts';
+import { OVERDUE_MS, type CancellableCallback, type ProducerBatch } from './producer-batch.ts';
 
 const MAX_EPOCH = 2 ** 15 - 1;
 const SEQUENCE_MASK = MAX_INT32;
@@ -74,6 +74,8 @@ export class PartitionQueue {
   #isElsewhere = false;
   /** Id of the topic that batches are sent to. Empty until the first one is sent. */
   #topicId = '';
+  /** See `failRestOfCalls`. */
+  #failedCalls: WeakSet<AbortSignal> | undefined;
 
   readonly #retiredEpochs: RetiredEpochs;
 
@@ -232,6 +234,30 @@ export class PartitionQueue {
       (batch) => batch.ordinal > ordinal && batch.identity !== undefined,
     );
     return wereSentBehind ? false : this.resetSequence(given);
+  }
+
+  /**
+   * Call this when a batch fails with an error after which its callers try again. Their later records for
+   * this partition become overdue, including those that are added afterwards. Otherwise these could be stored
+   * first. A call's own deadline does not prevent that, because a batch can fail before it.
+   */
+  failRestOfCalls(failed: ProducerBatch): void {
+    const calls = new Set(failed.calls);
+    if (calls.size === 0) return;
+    for (const call of calls) this.closeToCall(call);
+    for (const batch of [...this.#inFlight, ...this.unsent()])
+      if (batch.ordinal > failed.ordinal) batch.expireCalls(calls);
+  }
+
+  /** Makes the records of a call overdue that join a batch from now on. */
+  closeToCall(call: AbortSignal | undefined): void {
+    if (call !== undefined) (this.#failedCalls ??= new WeakSet()).add(call);
+  }
+
+  /** Returns the deadline with which a record joins a batch. */
+  deadlineFor(callback: CancellableCallback | undefined, deadlineMs: number): number {
+    const call = callback?.signal;
+    return call !== undefined && this.#failedCalls?.has(call) === true ? OVERDUE_MS : deadlineMs;
   }
 
   /** The producer id was rejected. The next `take` needs another one. */

@@ -284,7 +284,9 @@ export class ProduceResponseHandler {
       this.#options.onGivenBack(queue);
     } else if (verdict === 'fail') {
       queue.discard(batch);
-      if (!batch.settled) this.#options.onSettled(batch, undefined, finalError(batch, error));
+      const reported = finalError(batch, error);
+      if (reported.retriable) queue.failRestOfCalls(batch);
+      if (!batch.settled) this.#options.onSettled(batch, undefined, reported);
       this.#options.onReleased(batch);
     } else {
       const isExpected = queue.hasSequenceGap && error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';

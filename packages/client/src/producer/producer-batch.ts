@@ -13,9 +13,9 @@ import { traceParentIn } from '../trace-context.ts';
 export interface RecordCallback {
   readonly index: number;
   readonly timestampMs: number;
-  /** The record's own deadline in monotonic time, or Infinity. */
-  readonly deadlineMs: number;
-  callback: DeliveryCallback;
+  /** The record's own deadline in monotonic time, or Infinity, or `OVERDUE_MS`. */
+  deadlineMs: number;
+  callback: CancellableCallback;
 }
 
 /** Producer fields in the batch header; -1 without idempotence. */
@@ -41,6 +41,7 @@ export interface BatchPosition {
   readonly defaultDeadlineMs: number;
 }
 
+/** The records of one call share a signal, which therefore also identifies the call. */
 export type CancellableCallback = DeliveryCallback & { readonly signal?: AbortSignal };
 
 /** Whether the caller of `Producer.sendUntil` no longer wants the record with this callback to be stored. */
@@ -52,6 +53,9 @@ export const isCancelled = (callback: CancellableCallback | undefined): boolean 
  * rebuilt for each of them.
  */
 const EXPIRY_STEP_MS = 20;
+
+/** Replaces the deadline of a record after an earlier one of its call has failed. */
+export const OVERDUE_MS = -Infinity;
 
 /** Replaces the callback of a record that has failed before the rest of its batch. */
 const ALREADY_FAILED: DeliveryCallback = () => undefined;
@@ -116,6 +120,16 @@ export class ProducerBatch implements BatchPosition {
     return this.rejections !== this.attempts;
   }
 
+  /** The signals of the calls that have records in this batch. */
+  get calls(): readonly AbortSignal[] {
+    return this.#signals ?? [];
+  }
+
+  /** Whether a record has the deadline `OVERDUE_MS`. */
+  get followsFailure(): boolean {
+    return this.#deadlineMs === OVERDUE_MS;
+  }
+
   get recordCount(): number {
     return this.builder.recordCount;
   }
@@ -161,6 +175,14 @@ export class ProducerBatch implements BatchPosition {
   /** Looks at the signals of the records. Until then, `isOverdue` ignores a cancellation. */
   findCancelled(): void {
     this.#hasCancelled ||= this.#signals?.some(({ aborted }) => aborted) === true;
+  }
+
+  /** Makes the records of these calls overdue. */
+  expireCalls(calls: ReadonlySet<AbortSignal>): void {
+    for (const thunk of this.#thunks ?? []) {
+      const { signal } = thunk.callback;
+      if (signal !== undefined && calls.has(signal)) this.#deadlineMs = thunk.deadlineMs = OVERDUE_MS;
+    }
   }
 
   /**

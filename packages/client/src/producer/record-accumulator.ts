@@ -172,7 +172,14 @@ export class RecordAccumulator {
         queue = topic.queueFor(partition, key, value, headers, bytes);
         if (deadlineMs !== Infinity) this.#requireQuota(topic.info, queue, deadlineMs);
         if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs)) {
-          queue.open!.append(timestampMs, key, value, headers, callback, deadlineMs);
+          queue.open!.append(
+            timestampMs,
+            key,
+            value,
+            headers,
+            callback,
+            queue.deadlineFor(callback, deadlineMs),
+          );
           this.#appended(queue, deadlineMs);
           return true;
         }
@@ -418,6 +425,7 @@ export class RecordAccumulator {
       each[1].bytes > longest[1].bytes ? each : longest,
     );
     const record = line.pop();
+    queue?.closeToCall(record.callback?.signal);
     const why = `the records that wait in this client exceed ${this.#options.settings.bufferMemoryBytes} bytes; await earlier calls before you make more`;
     this.#abandon(record, notSentError(queue ?? record, why));
   }
@@ -476,7 +484,7 @@ export class RecordAccumulator {
       return true;
     }
     if (!this.#makeRoom(this.#topics.get(queue.topic)!, queue, bytes, deadlineMs)) return false;
-    queue.open!.append(timestampMs, key, value, headers, callback, deadlineMs);
+    queue.open!.append(timestampMs, key, value, headers, callback, queue.deadlineFor(callback, deadlineMs));
     this.#appended(queue, deadlineMs);
     this.#left(record);
     return true;

@@ -4,6 +4,7 @@
 //
 // Records with different deadlines share a batch, and each fails at its own. The exception is a batch that
 // may be stored and must be sent again: it cannot change, so it fails as a whole at its earliest deadline.
+// The later records of its calls then fail too; see `PartitionQueue.failRestOfCalls`.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
@@ -112,6 +113,7 @@ export class UndeliveredBatches {
         (batch) => overdue.has(batch),
         (batch) => this.#tooLate(queue, batch),
       );
+      for (const batch of overdue) queue.failRestOfCalls(batch);
     }
     for (const batch of accumulator.batches) if (!batch.settled) this.watch(batch.nextExpiryMs(now));
     sender.wake();
@@ -153,7 +155,10 @@ export class UndeliveredBatches {
       nowMs < batch.defaultDeadlineMs
         ? `the ${Math.round(nowMs - batch.createdAtMs)} ms that the call had left`
         : `${deliveryTimeoutMs} ms (delivery.timeout.ms)`;
-    const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${limit} after ${batch.attempts} attempts${why}`;
+    const outcome = batch.followsFailure
+      ? 'given up to keep the order, because an earlier record has failed'
+      : `not delivered within ${limit} after ${batch.attempts} attempts`;
+    const text = `${partitionName(batch.topic, batch.partition)}: ${outcome}${why}`;
     // Report the leader's rejection only if every attempt was rejected. Otherwise report a timeout, which
     // tells the application that the records may be stored.
     const isRejected = rejectedBy !== undefined && !batch.mayBeStored;

@@ -3,7 +3,7 @@
 import type { Clock, Timer } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
 import type { FlushGeneration } from './flush-generations.ts';
-import type { DeliveryCallback } from './receipt.ts';
+import type { CancellableCallback } from './producer-batch.ts';
 
 export interface WaitingRecord {
   readonly topic: string;
@@ -12,7 +12,7 @@ export interface WaitingRecord {
   readonly value: Uint8Array | null;
   readonly headers: readonly RecordHeader[];
   readonly timestampMs: number;
-  readonly callback: DeliveryCallback | undefined;
+  readonly callback: CancellableCallback | undefined;
   /** Upper limit for the record's size in a batch. */
   readonly bytes: number;
   /**

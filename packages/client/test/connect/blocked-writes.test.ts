@@ -217,6 +217,30 @@ describe('the timeout of a write @extended', () => {
       expect(await fixture.values('uploads')).to.deep.equal(['"first"', '"last"']);
     }));
 
+  it('passes for a whole call of a broker if one write fails early, with a batch that it shares with another call', () =>
+    ClientFixture.run(async (fixture) => {
+      const { tidemark, mails } = await queues(fixture);
+      const [hasty, patient, other] = [1_000, 100_000, 100_000].map((timeoutMs) =>
+        borrowClient(tidemark, { call: { timeoutMs, signal: new AbortController().signal } }).queue('mails'),
+      );
+      await Promise.all([hasty!.add('warm'), patient!.add('warm'), other!.add('warm')]);
+      const { length } = await fixture.values('mails');
+      fixture.isolate('application');
+      const outcomes = [failureOf(hasty!.add('hasty')), failureOf(patient!.add('1'))];
+      await fixture.pause(50);
+      outcomes.push(failureOf(patient!.add('2')));
+      await fixture.pause(30_000);
+      outcomes.push(failureOf(patient!.add('3')));
+      const unrelated = failureOf(other!.add('unrelated'));
+      fixture.network.heal();
+      expect(await unrelated).to.equal('no error');
+      expect((await fixture.values('mails')).slice(length)).to.deep.equal(['"unrelated"']);
+      const errors = await Promise.all(outcomes);
+      for (const error of errors) expect(error).to.match(/REQUEST_TIMED_OUT|NETWORK_EXCEPTION/);
+      expect(errors.at(-1)).to.include('an earlier record has failed');
+      await mails.add('last');
+    }));
+
   it("has passed once a broker's call has ended, also for the writes that begin afterwards", () =>
     ClientFixture.run(async (fixture) => {
       const { tidemark, mails } = await queues(fixture);

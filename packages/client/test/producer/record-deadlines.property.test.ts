@@ -23,6 +23,8 @@ const steps = fc.array(
   fc.record({
     timeoutsMs: fc.array(fc.constantFrom(10, 40, 100, 300, 1e9, 1e9), { maxLength: 10 }),
     cancelled: fc.nat(30),
+    /** Each of these earlier calls, counted from the end, gets another record. */
+    continued: fc.array(fc.integer({ min: 1, max: 10 }), { maxLength: 6 }),
     holdsResponses: fc.boolean(),
     waitMs: fc.constantFrom(1, 1, 15, 60),
   }),
@@ -34,11 +36,13 @@ const scenarios = (faults: readonly Fault[]) =>
     faults: fc.array(fc.oneof(fc.constant<Fault>('store'), fc.constantFrom(...faults)), { minLength: 15 }),
     memoryBytes: fc.constantFrom(1_024, 1_000_000),
     maxRecords: fc.constantFrom(4, Infinity, Infinity),
+    isolatesTopics: fc.boolean(),
   });
 type Scenario = ReturnType<typeof scenarios> extends fc.Arbitrary<infer T> ? T : never;
 
 interface Sent {
   readonly deadlineMs: number;
+  /** The records of one call share this controller and their deadline. */
   readonly stop: AbortController;
   outcome?: { readonly atMs: number; readonly offset?: number; readonly error?: TidemarkError };
 }
@@ -55,6 +59,7 @@ async function play(fixture: Fixture, scenario: Scenario): Promise<Sent[]> {
       'retry.backoff.ms': 30,
       'retry.backoff.max.ms': 30,
     },
+    isolatesTopics: scenario.isolatesTopics,
   });
   await producer.send({ topic: 'orders', value: '-1' });
   clock.hurryMs = 0;
@@ -66,11 +71,18 @@ async function play(fixture: Fixture, scenario: Scenario): Promise<Sent[]> {
     return scenario.faults[attempt - 2] ?? 'store';
   };
   const sent: Sent[] = [];
-  for (const { timeoutsMs, cancelled, holdsResponses, waitMs } of scenario.steps) {
+  for (const { timeoutsMs, continued, cancelled, holdsResponses, waitMs } of scenario.steps) {
     cluster.holdResponses = holdsResponses;
     if (!holdsResponses) cluster.releaseResponses();
-    for (const timeoutMs of timeoutsMs) {
-      const record: Sent = { deadlineMs: clock.monotonicMs() + timeoutMs, stop: new AbortController() };
+    const nowMs = clock.monotonicMs();
+    const calls = [
+      ...continued
+        .flatMap((back) => sent.at(-back) ?? [])
+        .filter(({ deadlineMs, stop }) => deadlineMs > nowMs && !stop.signal.aborted),
+      ...timeoutsMs.map((timeoutMs) => ({ deadlineMs: nowMs + timeoutMs, stop: new AbortController() })),
+    ];
+    for (const { deadlineMs, stop } of calls) {
+      const record: Sent = { deadlineMs, stop };
       producer
         .sendUntil({ topic: 'orders', value: `${sent.length}` }, record.deadlineMs, record.stop.signal)
         .then(
@@ -109,6 +121,11 @@ async function check(scenario: Scenario): Promise<Sent[]> {
       if (error === undefined) expect(stored[offset!]).to.equal(value);
       else if (REJECTIONS.includes(error.error)) expect(stored).not.to.include(value);
     }
+    // Only such producers serve calls. Others can refuse a record for lack of memory, and take the next one.
+    for (const [value, { stop }] of scenario.isolatesTopics ? sent.entries() : []) {
+      const earlier = sent.findLastIndex((each, at) => at < value && each.stop === stop);
+      if (earlier >= 0 && stored.includes(value)) expect(stored, `the call of ${value}`).to.include(earlier);
+    }
     return sent;
   } finally {
     await fixture.stop();
@@ -116,13 +133,16 @@ async function check(scenario: Scenario): Promise<Sent[]> {
 }
 
 describe('records with random deadlines, cancellations and faults', () => {
-  itRepeatedly('are stored at most once, in order, and where their receipts say', RUNS, (numRuns) =>
-    fc.assert(
-      fc.asyncProperty(scenarios(FAULTS), async (scenario) => {
-        await check(scenario);
-      }),
-      { numRuns, endOnFailure: true },
-    ),
+  itRepeatedly(
+    'are stored at most once, in order, without a gap in a call, and where their receipts say',
+    RUNS,
+    (numRuns) =>
+      fc.assert(
+        fc.asyncProperty(scenarios(FAULTS), async (scenario) => {
+          await check(scenario);
+        }),
+        { numRuns, endOnFailure: true },
+      ),
   );
 
   itRepeatedly('do not fail because of other records, if the leader only rejects batches', RUNS, (numRuns) =>
