@@ -212,6 +212,15 @@ const clientChecks: Check = {
   run: async ({ run }) => `${passedIn(await run('make', 'check-clients'), 2)} checks`,
 };
 
+/** Mutants load several times faster on the Node of the image than on the oldest one. */
+const onNodeOfImage = (check: Check): Check => ({
+  ...check,
+  async run(context) {
+    const version = await useNode(NODE_OF_IMAGE, context);
+    return `${await check.run(context)}; Node ${version}`;
+  },
+});
+
 const soak: Check = {
   name: 'soak',
   title: `\`make chaos NAME=soak MINUTES=${SOAK_MINUTES}\``,
@@ -260,7 +269,7 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   suite('migration', programs('java', 'javac', 'mvn'), /\d+ planted differences found/),
   ...OPTIONAL.map((check) => ({ ...check, isOptional: true })),
   seeds,
-  mutants,
+  onNodeOfImage(mutants),
   overload,
   soak,
 ];
