@@ -12,6 +12,7 @@ import type { ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
 import { RoutingHistory, UNROUTABLE, type BindingPeriod } from './routing-history.ts';
 import { TopicChanges } from './topic-changes.ts';
+import { WithheldCommits } from './withheld-commits.ts';
 
 export interface RoutingLoadOptions {
   readonly partitions: number;
@@ -20,6 +21,8 @@ export interface RoutingLoadOptions {
   /** Average time between two changes of a group's bindings, in ms. */
   readonly changePauseMs: number;
   readonly unroutable: 'keep' | 'reject' | 'forward';
+  /** One node learns late of one in this number of changes. Older saved runs lack it. */
+  readonly withholdOneIn?: number;
 }
 
 const TOPIC = `${JOB_TOPIC_PREFIX}routed`;
@@ -51,6 +54,7 @@ export class RoutingLoad {
   readonly #prng: SimPrng;
   readonly #topics: TopicChanges;
   readonly #history: RoutingHistory;
+  readonly #withheld: WithheldCommits | undefined;
   #lastError = '';
   #isDone = false;
   #faultsStopped = false;
@@ -63,6 +67,8 @@ export class RoutingLoad {
     const topics = options.unroutable === 'forward' ? [TOPIC, UNROUTABLE_TOPIC] : [TOPIC];
     this.#topics = new TopicChanges(world, network, topics, options.partitions, prng.fork('topics'));
     this.#history = new RoutingHistory(world.violations.report, options.unroutable === 'keep');
+    if (options.withholdOneIn !== undefined)
+      this.#withheld = new WithheldCommits(world, options.withholdOneIn, prng.fork('withheld commits'));
   }
 
   async start(): Promise<void> {
@@ -79,6 +85,7 @@ export class RoutingLoad {
 
   stopFaults(): void {
     this.#faultsStopped = true;
+    this.#withheld?.stop();
   }
 
   get missing(): string | undefined {
@@ -107,6 +114,7 @@ export class RoutingLoad {
   async #bind(group: string): Promise<void> {
     const [history, prng, process] = [this.#history, this.#prng, this.#process(`${group}-admin`)];
     const { groups } = new Admin({ ...process.options, config: TIMEOUTS });
+    const producer = this.#withheld && new Producer({ ...process.options, config: TIMEOUTS });
     const active = new Map<Binding, BindingPeriod>();
     for (let round = 0; round === 0 || !this.#faultsStopped; round++) {
       const [binding, keys] = prng.pick(BINDINGS);
@@ -119,6 +127,7 @@ export class RoutingLoad {
         period.removed = span;
       }
       const operation = period === undefined ? 'add' : 'remove';
+      this.#withheld?.expectChange();
       if (
         !(await this.#retried(process, () =>
           groups[operation === 'add' ? 'bind' : 'unbind'](group, TOPIC, binding),
@@ -130,6 +139,9 @@ export class RoutingLoad {
         );
       history.end(span);
       if (round === 0) void this.#read(group);
+      // These records reach a node that has not learned of the change yet, if the change lets them.
+      if (producer !== undefined && operation === 'add')
+        await Promise.all([...keys, ...keys, ...keys].map((key) => this.#sendRecord(producer, key)));
       if (prng.chance(30)) void this.#topics.extend(() => Promise.resolve());
       await process.pause(prng.below(2 * this.#options.changePauseMs));
     }
@@ -138,24 +150,26 @@ export class RoutingLoad {
   async #send(name: string): Promise<void> {
     const process = this.#process(name);
     const producer = new Producer({ ...process.options, config: TIMEOUTS });
-    const send = async (routingKey: string): Promise<void> => {
-      const id = this.#history.sending(routingKey);
-      try {
-        await producer.send({ topic: TOPIC, key: `${id}`, routingKey, value: `${id}` });
-        this.#history.sent(id, 'acknowledged');
-      } catch (error) {
-        if (error instanceof TidemarkError && error.error === 'INVALID_RECORD')
-          this.#history.sent(id, 'rejected');
-        else this.#note(error);
-      }
-    };
     const pending: Promise<void>[] = [];
     while (!this.#faultsStopped) {
-      for (let left = 1 + this.#prng.below(4); left > 0; left--) pending.push(send(this.#prng.pick(KEYS)));
+      for (let left = 1 + this.#prng.below(4); left > 0; left--)
+        pending.push(this.#sendRecord(producer, this.#prng.pick(KEYS)));
       await pending.at(-30);
       await process.pause(this.#prng.below(2 * this.#options.pauseMs));
     }
     await Promise.all(pending);
+  }
+
+  async #sendRecord(producer: Producer, routingKey: string): Promise<void> {
+    const id = this.#history.sending(routingKey);
+    try {
+      await producer.send({ topic: TOPIC, key: `${id}`, routingKey, value: `${id}` });
+      this.#history.sent(id, 'acknowledged');
+    } catch (error) {
+      if (error instanceof TidemarkError && error.error === 'INVALID_RECORD')
+        this.#history.sent(id, 'rejected');
+      else this.#note(error);
+    }
   }
 
   /** The groups have the reset policy `latest`. */

@@ -221,6 +221,7 @@ export function drawRouting(prng: SimPrng): RoutingLoadOptions {
     pauseMs: 10 + prng.below(40),
     changePauseMs: prng.pick([20, 100, 400]),
     unroutable: prng.pick(['keep', 'reject', 'forward'] as const),
+    withholdOneIn: prng.pick([3, 10]),
   };
 }
 
