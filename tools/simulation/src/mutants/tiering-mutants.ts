@@ -189,8 +189,6 @@ const mistakes: readonly Mutant[] = [
     find: 'clock.monotonicMs() + settings.cleanupDelayMs',
     replace: 'clock.monotonicMs()',
     expected: ['removed-record-kept'],
-    // An upload must be late just when its topic is deleted.
-    seeds: 350,
   },
   {
     name: 'tiering: records expire after half of retention.ms',

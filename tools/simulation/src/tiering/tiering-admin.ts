@@ -64,11 +64,15 @@ export class TieringAdmin {
 
   change(name: string): void {
     const roll = this.#prng.below(12);
-    if (roll === 0) void this.#anyNode()?.submit({ type: 'deleteTopics', topics: [{ name }] }, TIMEOUT_MS);
+    if (roll === 0) this.delete(name);
     else if (roll < 3)
       this.#alter(name, { 'remote.storage.enable': false, 'remote.log.delete.on.disable': true });
     else if (roll < 6) this.#alter(name, { ...NO_LOCAL_LIMITS, 'remote.log.copy.disable': true });
     else this.#alter(name, this.#uploading());
+  }
+
+  delete(name: string): void {
+    void this.#anyNode()?.submit({ type: 'deleteTopics', topics: [{ name }] }, TIMEOUT_MS);
   }
 
   /** Late duplicates of earlier commits. The network rarely delays one for long enough. */

@@ -14,7 +14,13 @@ import { changeStoreFaults } from './store-faults.ts';
 import type { TieredHistory } from './tiered-history.ts';
 import { TieredPartition } from './tiered-partition.ts';
 import { TieringAdmin } from './tiering-admin.ts';
-import { type TieredTopicOptions, type TieringLoadOptions, UNCLEAN_TOPIC } from './tiering-options.ts';
+import {
+  MAX_LATE_WRITE_MS,
+  STORE_TIMEOUT_MS,
+  type TieredTopicOptions,
+  type TieringLoadOptions,
+  UNCLEAN_TOPIC,
+} from './tiering-options.ts';
 
 const ADMIN_PAUSE_MS = 100;
 const REPEAT_PAUSE_MS = 400;
@@ -106,6 +112,20 @@ export class TieringLoad {
     // An unclean election can lose a marker.
     if (name !== UNCLEAN_TOPIC) repeat(6 * pauseMs, (partition) => partition.transact());
     this.#repeat(changePauseMs, () => this.#admin.change(name));
+    if (changePauseMs !== undefined)
+      this.#repeat(this.#options.lateDeletionPauseMs, () => this.#deleteDuringLateUploads(name));
+  }
+
+  /** Random faults caused this in fewer than one of a hundred runs. */
+  #deleteDuringLateUploads(name: string): void {
+    const { clock, objectStore } = this.#world;
+    objectStore.clearFaults();
+    objectStore.inject({ lateWriteOneIn: 1, maxLateMs: MAX_LATE_WRITE_MS });
+    clock.after(STORE_TIMEOUT_MS, () => {
+      if (this.#isStopped) return;
+      objectStore.clearFaults();
+      this.#admin.delete(name);
+    });
   }
 
   #createAndEnable(): void {

@@ -30,6 +30,11 @@ export interface TieringLoadOptions {
    * store. Undefined: none.
    */
   readonly swapPauseMs: number | undefined;
+  /**
+   * Average time between two deletions of a changing topic while its uploads are late, in ms. Undefined, also
+   * in older saved runs: none.
+   */
+  readonly lateDeletionPauseMs?: number | undefined;
   /** In addition to the topics of the other workloads, which are tiered, too. */
   readonly topics: readonly TieredTopicOptions[];
 }
@@ -66,5 +71,6 @@ export function drawTiering(prng: SimPrng, hasOwnTopics: boolean): TieringLoadOp
       changePauseMs: name === UNCLEAN_TOPIC ? undefined : prng.pick([undefined, 300, 1_000]),
     })),
     swapPauseMs: hasOwnTopics && names.includes(UNCLEAN_TOPIC) && prng.chance(2) ? 700 : undefined,
+    lateDeletionPauseMs: prng.pick([undefined, undefined, 2_000]),
   };
 }
