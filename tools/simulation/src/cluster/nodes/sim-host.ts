@@ -54,8 +54,14 @@ interface Incarnation {
   isAlive: boolean;
   /** A clean shutdown has started. */
   isStopping: boolean;
-  /** A hang of the disk or the store has ended after the shutdown started. */
+  /**
+   * The process has learned of the end of a hang of the disk or the store only after its shutdown started.
+   */
   hasHungWhileStopping: boolean;
+  /**
+   * A hang has ended during the current pause. The timers of the process can run before it learns of that.
+   */
+  hasHungWhilePaused: boolean;
   node: SimulatedNode | undefined;
 }
 
@@ -187,6 +193,7 @@ export class SimHost {
       isAlive: true,
       isStopping: false,
       hasHungWhileStopping: false,
+      hasHungWhilePaused: false,
       node: undefined,
     };
     this.#current = incarnation;
@@ -322,6 +329,8 @@ export class SimHost {
   resume(): void {
     if (this.#current === undefined) return;
     this.#world.clock.trace.note('resume', this.id);
+    this.#current.hasHungWhileStopping ||= this.#current.hasHungWhilePaused && this.#current.isStopping;
+    this.#current.hasHungWhilePaused = false;
     this.#current.clock.resume();
     this.#world.network.resume(this.machine);
   }
@@ -382,7 +391,10 @@ export class SimHost {
   }
 
   releaseDisk(): void {
-    if (this.#current?.isStopping === true && this.#isHanging) this.#current.hasHungWhileStopping = true;
+    if (this.#current !== undefined && this.#isHanging) {
+      this.#current.hasHungWhileStopping ||= this.#current.isStopping;
+      this.#current.hasHungWhilePaused ||= this.isPaused;
+    }
     this.#diskHang.release();
     this.#storeHang.release();
   }
