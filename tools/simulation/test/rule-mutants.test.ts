@@ -63,6 +63,13 @@ const MUTANTS_BY_TEST: MutantsByTest = {
       replace: '',
       title: 'relieves a full disk',
     },
+    {
+      name: 'the repair waits the whole delay for the target of a copy',
+      file: `${REPAIR}/replica-repair.ts`,
+      find: 'gone.includes(brokerId)',
+      replace: 'false',
+      title: 'waits two minutes',
+    },
   ],
   'tools/simulation/test/whole-cluster/replica-repair.test.ts': [
     {

@@ -275,6 +275,17 @@ describe('the repair of replicas', () => {
       expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 5]);
     });
 
+    it('waits two minutes for a target that is away, however long the delay is', () => {
+      const scene = afterOneDeath();
+      scene.configure('', 'auto.replica.repair.delay.ms', `${5 * DELAY_MS}`);
+      scene.wait(6 * DELAY_MS);
+      scene.kill(4);
+      scene.wait(110_000);
+      expect(scene.moving).to.deep.equal(['a to 4']);
+      scene.wait(30_000);
+      expect(scene.moving).to.deep.equal(['a to 5']);
+    });
+
     it('leaves the move of an operator alone until its receiver has stayed away', () => {
       const scene = afterOneDeath();
       scene.wait();

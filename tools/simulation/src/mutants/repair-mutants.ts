@@ -23,8 +23,11 @@ export const repairMutants: readonly Mutant[] = [
   {
     name: 'the replica repair keeps copying to a broker that has died',
     file: 'controller/dist/repair/replica-repair.js',
-    find: 'gone.includes(brokerId)',
-    replace: 'false',
+    // Two rules end such a move, and with the short delay of the simulator, either one hides the other.
+    find: 'endAbandonedMoves(round, unusable);',
+    replace: `endAbandonedMoves(round, unusable);
+      for (const { partition } of round.ongoing)
+        if (partition.addingReplicas.some((id) => absent.includes(id))) round.moves.delete(partition);`,
     expected: ['repair-incomplete'],
     profile: 'repair',
   },
