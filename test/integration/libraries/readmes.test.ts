@@ -29,6 +29,33 @@ const TEST_RUNNERS = {
   go: { file: 'main_test.go', command: ['go', 'test'], variables: GO_VARIABLES },
 } as const;
 
+const AWAITS_SIGNAL = 'The program waits for a signal.';
+/** Prints `AWAITS_SIGNAL` once `client.run()` has replaced the handler of SIGTERM. */
+const ANNOUNCE_RUN = `
+def announce_run():
+    import signal, threading, time
+    before = signal.getsignal(signal.SIGTERM)
+    def watch():
+        while signal.getsignal(signal.SIGTERM) is before:
+            time.sleep(0.01)
+        print("${AWAITS_SIGNAL}")
+    threading.Thread(target=watch, daemon=True).start()
+`;
+
+const withAnnouncedRun = (code: string): string =>
+  code.includes('client.run()')
+    ? ANNOUNCE_RUN + code.replace('client.run()', 'announce_run(); client.run()')
+    : code;
+
+/**
+ * Sends SIGTERM, and returns the exit code. A Python program can print before it reaches `client.run()`, and
+ * would exit with 143 until then.
+ */
+async function terminate(program: Program, language: LibraryLanguage): Promise<number | null> {
+  if (language === 'python') await program.until(() => program.lines.join().includes(AWAITS_SIGNAL));
+  return program.end('SIGTERM');
+}
+
 function programsOf(language: LibraryLanguage): { comments: string; code: string }[] {
   const readme = readFileSync(join(CLIENTS, language, 'README.md'), 'utf8');
   const blocks = readme.matchAll(/((?:<!--.*-->\n+)*)^```(?:python|go)\n([^]*?)^```$/gm);
@@ -106,7 +133,7 @@ describe('the README of the library', () => {
         const directory = join(folder, `${at}`);
         const start = await buildProgram(
           language,
-          code
+          withAnnouncedRun(code)
             .replaceAll(/(127\.0\.0\.1|localhost):9290/g, server.address)
             .replace('"localhost:8080"', '"127.0.0.1:0"'),
           directory,
@@ -127,13 +154,13 @@ describe('the README of the library', () => {
         if (comments.includes('runs in the background')) background.push(program);
         else
           expect(
-            await program.end(awaited === undefined ? undefined : 'SIGTERM'),
+            await (awaited === undefined ? program.end() : terminate(program, language)),
             code + program.stderr,
           ).to.equal(0);
       }
       for (const program of background) {
         program.requireRunning();
-        expect(await program.end('SIGTERM'), program.stderr).to.equal(0);
+        expect(await terminate(program, language), program.stderr).to.equal(0);
       }
     });
   }
