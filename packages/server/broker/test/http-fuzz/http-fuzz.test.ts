@@ -4,6 +4,7 @@ import { itRepeatedly } from '../../../../../test/repeated.ts';
 import { TestBroker } from '../harness.ts';
 import type { Received } from './case-sender.ts';
 import { fuzzHttp } from './http-fuzzer.ts';
+import { MARKER, RandomHttp } from './random-http.ts';
 
 // FUZZ_SEED selects other requests, and `make suite NAME=fuzz` sends many more.
 const SEED = Number(process.env['FUZZ_SEED'] ?? 1);
@@ -56,5 +57,20 @@ describe('a broker that receives random HTTP requests', () => {
         /lacks its next/,
       );
     });
+  });
+});
+
+describe('the damage to a random HTTP request', () => {
+  it('neither repeats the marker of a write, nor turns it into that of another one', () => {
+    const random = new RandomHttp(1);
+    const markers = Array.from({ length: 200 }, () => random.next()).flatMap(({ marker }) => marker ?? []);
+    expect(markers).to.have.length.above(10);
+    for (const marker of markers) {
+      expect(marker.match(MARKER)).to.deep.equal([marker]);
+      const found = Array.from({ length: 100 }, () =>
+        random.damaged(Buffer.from(marker)).toString('latin1').match(MARKER)?.join(),
+      );
+      expect(found.filter((text) => text !== undefined && text !== marker)).to.deep.equal([]);
+    }
   });
 });

@@ -10,7 +10,13 @@ import { RandomRequest, requestTypeOf } from '../random-request.ts';
 /** The short paths use these two. Connect's calls use other names, so that they delete no evidence. */
 export const TOPIC = 'written';
 const QUEUE = 'added';
-export const MARKER = /<write \d+>/g;
+
+/**
+ * A marker has its number twice, so that damage does not turn it into the marker of another write. It is also
+ * longer than `MAX_ADDED_BYTES`, so that damage does not repeat it.
+ */
+export const MARKER = /<write (\d{6}) \1>/g;
+const MAX_ADDED_BYTES = 20;
 
 export type Header = readonly [name: string, value: string];
 
@@ -134,8 +140,8 @@ export class RandomHttp {
       const at = prng.below(result.length + 1);
       const added = [
         prng.bytes(1),
-        prng.bytes(prng.below(20)),
-        result.subarray(at, at + 20),
+        prng.bytes(prng.below(MAX_ADDED_BYTES)),
+        result.subarray(at, at + MAX_ADDED_BYTES),
         Buffer.alloc(0),
       ];
       const rest = result.subarray(at + prng.pick([0, 0, 1, 1, 1, 5, result.length]));
@@ -191,7 +197,8 @@ export class RandomHttp {
     const target = prng.chance(8) ? `/${this.#mutated(plain.slice(1))}` : plain;
     if (kind !== 'write')
       return { method, target, headers: [], body: Buffer.from(prng.bytes(prng.chance(3) ? 5 : 0)) };
-    const marker = `<write ${++this.#writeCount}>`;
+    const number = String(++this.#writeCount).padStart(6, '0');
+    const marker = `<write ${number} ${number}>`;
     if (prng.chance(3)) {
       const tombstone = `/v1/topics/${TOPIC}/records?tombstone=true&key=${encodeURIComponent(marker)}`;
       return { method, target: tombstone, headers: [], body: Buffer.alloc(0), marker };
