@@ -33,6 +33,18 @@ interface Part {
 
 const portOf = (address: string): number => Number(address.split(':').at(-1));
 
+/** The group's offsets can be higher, because the copy of a hedged or repeated send leaves a gap. */
+async function countPassedRecords(admin: Admin, group: string): Promise<number> {
+  let passed = 0;
+  for (const { topic, partition, offset } of await admin.groups.listOffsets(group)) {
+    const targets = [0, offset].map((fromOffset) => ({ topic, partition, fromOffset }));
+    const [all, rest] = await admin.topics.countRecords(targets);
+    if (offset > all!.highWatermark) throw new Error(`${group} has passed the end of ${topic}:${partition}`);
+    passed += all!.count - rest!.count;
+  }
+  return passed;
+}
+
 export function createScene(stage: Stage, part: Part) {
   const { broker, admin } = stage;
   const login: Settings = {
@@ -77,9 +89,8 @@ export function createScene(stage: Stage, part: Part) {
       if (!(await admin.topics.list()).some(({ name }) => name === topic)) return [];
       return (await broker.values(topic)).map((text): unknown => JSON.parse(text));
     },
-    /** Returns the sum of the group's offsets. */
-    committed: async (group: string): Promise<number> =>
-      (await admin.groups.listOffsets(group)).reduce((sum, { offset }) => sum + offset, 0),
+    /** Returns the number of records that the group has passed. */
+    committed: (group: string): Promise<number> => countPassedRecords(admin, group),
   };
 }
 

@@ -8,7 +8,7 @@ export const sending: Subject = {
   scenarios: [
     {
       promise: 'returns a receipt, and reads a topic without a group',
-      async check({ client, createTopic }) {
+      async check({ client, tidemark, createTopic }) {
         const topic = await createTopic('three', 3);
         const receipts = [
           await client.send(topic, 0, { key: 'ann' }),
@@ -16,18 +16,26 @@ export const sending: Subject = {
         ];
         const items = await client.readItems(topic);
         expect(items.map(({ key, data }) => `${key} ${String(data)}`)).to.deep.equal(['ann 0', 'ann 1']);
-        expect(receipts).to.deep.equal(items.map(({ partition }, offset) => ({ partition, offset })));
+        // A slow send is hedged, and its copy leaves a gap in the offsets.
+        const offsets: number[] = [];
+        for await (const { offset } of tidemark.topic(topic).read()) offsets.push(offset);
+        expect(receipts).to.deep.equal(
+          items.map(({ partition }, at) => ({ partition, offset: offsets[at] })),
+        );
       },
     },
     {
       promise: 'stores a record once although the response is lost',
       atVersion4: true,
-      async check({ client, proxy, topic, stored }) {
+      async check({ client, proxy, topic, stored, committed }) {
         let cuts = 0;
         proxy.cutAtResponse(WRITES, () => cuts++);
         await client.send(topic, 1);
         expect(cuts).to.equal(1);
         expect(await stored(topic)).to.deep.equal([1]);
+        client.process(topic, topic, () => 0);
+        await client.until(async () => (await committed(topic)) > 0);
+        expect(await committed(topic)).to.equal(1);
       },
     },
     {
