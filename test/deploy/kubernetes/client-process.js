@@ -1,7 +1,7 @@
 // A producer and a group consumer, on this machine or in a pod: node client-process.js OPTIONS-AS-JSON
 //
 // For each line on stdin, it compares the whole topic with all receipts so far, and prints the figures since
-// the previous line as JSON.
+// the previous line as JSON. Its other lines say what it has waited for in vain.
 import { createInterface } from 'node:readline';
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { Load, readAll } from '../compose/load.js';
@@ -34,8 +34,14 @@ process.stdout.write('started\n');
 let reported = 0;
 for await (const _ of createInterface({ input: process.stdin })) {
   const sent = Array.from({ length: load.sent }, (_value, index) => `record ${index}`);
-  const isDelivered = () => sent.every((value) => consumed.has(value) && load.acknowledged.has(value));
-  await until('delivery', AbortSignal.timeout(60_000), isDelivered).catch((error) =>
+  const requireDelivery = () => {
+    const [unacknowledged, unconsumed] = [load.acknowledged, consumed].map(
+      (done) => sent.filter((value) => !done.has(value)).length,
+    );
+    if (unacknowledged + unconsumed === 0) return true;
+    throw new Error(`${unacknowledged} records are not acknowledged, and ${unconsumed} are not consumed`);
+  };
+  await until('delivery', AbortSignal.timeout(60_000), requireDelivery).catch((error) =>
     consumerErrors.push(error),
   );
   const receipts = [...load.acknowledged];

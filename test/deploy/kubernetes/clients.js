@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { clearInterval, setInterval } from 'node:timers';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { run } from '../compose/steps.js';
+import { run, say } from '../compose/steps.js';
 
 export const PARTITIONS = 6;
 
@@ -27,15 +27,20 @@ async function startProcess([program, ...args], options) {
   });
   const closed = once(child, 'close');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  // It prints a line when it has started.
-  await lines.next();
+  const nextLine = async (prefix) => {
+    for (;;) {
+      const { value, done } = await lines.next();
+      if (done) throw new Error(`the client of ${options.topic} has exited`);
+      if (value.startsWith(prefix)) return value;
+      say(`  ${options.topic}: ${value}`);
+    }
+  };
+  await nextLine('started');
   return {
     name: options.topic,
     async report() {
       child.stdin.write('\n');
-      const { value, done } = await lines.next();
-      if (done) throw new Error(`the client of ${options.topic} has exited`);
-      return JSON.parse(value);
+      return JSON.parse(await nextLine('{'));
     },
     async stop() {
       child.stdin.end();
