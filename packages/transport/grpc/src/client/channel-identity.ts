@@ -13,6 +13,12 @@ import { throwFromDetail } from './status-error.ts';
 
 export const CLIENT_ID_HEADER = 'tidemark-client-id';
 const AUTH_PREFIX = '/tidemark.internal.v1.AuthService/';
+/**
+ * How often a SCRAM exchange is begun if brokers do not know it at its second request. That happens once if
+ * the broker behind a shared address stops, or if this process pauses. It happens every time behind a proxy
+ * that balances single calls, which the caller must learn.
+ */
+const MAX_EXCHANGES = 3;
 
 export interface ScramLogin {
   readonly mechanism: ScramMechanism;
@@ -144,7 +150,18 @@ export class ChannelIdentity {
     return this.#pending;
   }
 
-  async #login({ mechanism, user, password }: ScramLogin): Promise<Token> {
+  async #login(login: ScramLogin): Promise<Token> {
+    for (let count = 1; ; count++) {
+      try {
+        return await this.#exchange(login);
+      } catch (error) {
+        const isUnknown = error instanceof TidemarkError && error.error === 'ILLEGAL_SASL_STATE';
+        if (!isUnknown || count === MAX_EXCHANGES) throw error;
+      }
+    }
+  }
+
+  async #exchange({ mechanism, user, password }: ScramLogin): Promise<Token> {
     const { unary, monotonicMs } = this.#options;
     const client = new ScramClient(mechanism, user, password);
     const startedMs = monotonicMs();
