@@ -12,7 +12,7 @@ export const TOPIC = 'written';
 const QUEUE = 'added';
 
 /**
- * A marker has its number twice, so that damage does not turn it into the marker of another write. It is also
+ * A marker has its number twice, so damage is very unlikely to turn it into that of another write. It is also
  * longer than `MAX_ADDED_BYTES`, so that damage does not repeat it.
  */
 export const MARKER = /<write (\d{6}) \1>/g;
