@@ -3,7 +3,7 @@ export * from './cell.ts';
 export * from './client/options.ts';
 export { KAFKA_LIBS, KAFKA_VERSION, requireKafka, runKafkaTool } from './kafka-jars.ts';
 export { spawnKafka } from './kafka-process.ts';
-export { findCapacity } from './overload/capacity.ts';
+export { findCapacity, findSustainedRate } from './overload/capacity.ts';
 export { LineProcess } from './overload/line-process.ts';
 export * from './overload/phase.ts';
 export { overloadPlotScript, renderOverload, type Curve } from './overload/figures.ts';

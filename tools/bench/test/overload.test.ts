@@ -1,6 +1,13 @@
 // The search for the capacity, and the table and the plot of the overload benchmark.
 import { expect } from 'chai';
-import { findCapacity, overloadPlotScript, renderOverload, type Curve, type Tally } from '../src/index.ts';
+import {
+  findCapacity,
+  findSustainedRate,
+  overloadPlotScript,
+  renderOverload,
+  type Curve,
+  type Tally,
+} from '../src/index.ts';
 
 const curve = (load: string, system: string, succeeded: readonly number[]): Curve => ({
   load,
@@ -71,5 +78,27 @@ describe('the search for the capacity', () => {
 
   it('says so if the generator reaches its limit before the cluster', async () => {
     expect(await search((offered) => offered, 5_000)).to.include({ rate: 5_000, isGeneratorLimit: true });
+  });
+
+  /** The best seconds of the search had 1,000 successes each. */
+  const sustained = (successesAt: (offered: number) => number) =>
+    findSustainedRate(1_000, 30, (phase) => {
+      const offered = 'rate' in phase ? phase.rate : NaN;
+      expect(phase.seconds).to.equal(30);
+      return Promise.resolve(tally(successesAt(offered), offered, phase.seconds));
+    });
+
+  it('keeps the peak on a steady machine, and takes the average on one whose speed varies', async () => {
+    expect(await sustained((offered) => offered)).to.equal(1_000);
+    expect(await sustained((offered) => Math.min(offered, 750))).to.equal(750);
+  });
+
+  it('does not take a slow collapse at the peak for the sustained rate', async () => {
+    expect(await sustained((offered) => (offered <= 800 ? offered : 100))).to.be.within(800 / 1.2, 800);
+  });
+
+  it('fails if the cluster sustains less than half of its peak', async () => {
+    for (const most of [0, 499])
+      expect(await sustained(() => most).catch(String)).to.contain(`sustains only ${most} for 30 s`);
   });
 });

@@ -4,6 +4,7 @@ import {
   atRate,
   count,
   findCapacity,
+  findSustainedRate,
   inLoop,
   offeredRate,
   successRate,
@@ -37,6 +38,7 @@ const MIB = 2 ** 20;
 
 export const HEADERS = [
   'LOAD',
+  'PEAK',
   'CAPACITY',
   'FACTOR',
   'OFFERED/S',
@@ -75,7 +77,7 @@ export async function runCalls(
   await trial.createTopics([HEAVY_TOPIC], CALL_LOADS[load].partitions ?? PARTITIONS);
   await trial.createTopics([LIGHT_TOPIC], PARTITIONS);
   const streams: HeldStreams = trial.startGo([`-hold=${HELD_STREAMS}`, `-topic=${LIGHT_TOPIC}`], true);
-  const { isHttp = false } = CALL_LOADS[load];
+  const { hasTargets, isHttp = false } = CALL_LOADS[load];
   const lightCalls = isHttp ? [...LIGHT_CALLS, 'post-keys'] : LIGHT_CALLS;
   const light = lightCalls.map((calls): Generator =>
     trial.startGo([`-calls=${calls}`, `-topic=${LIGHT_TOPIC}`, '-connections=1'], true),
@@ -99,10 +101,11 @@ export async function runCalls(
 
   const warmUp = await measure('warm-up', inLoop(options.warm));
   // No call with a wrong password succeeds, so the rate of the responses stands in for the capacity.
-  const { rate: capacity, isGeneratorLimit } =
+  const { rate: peak, isGeneratorLimit } =
     load === 'wrong-logins'
       ? { rate: offeredRate(warmUp.tally), isGeneratorLimit: false }
       : await findCapacity(warmUp.tally, step);
+  const capacity = hasTargets ? await findSustainedRate(peak, options.seconds, step) : peak;
   if (isGeneratorLimit) report.notes.push(`${load}: the generator has limited the capacity, not the nodes`);
   for (const factor of options.factors) {
     const before = await trial.leadership();
@@ -110,7 +113,7 @@ export async function runCalls(
     const after = await trial.leadership();
     const outcome = { ...measurement, ...CALL_LOADS[load], capacity, factor, before, after };
     const [prefix, note] = [`${load} at ${factor} times`, shortfall(outcome)];
-    report.rows.push([load, count(capacity), String(factor), ...cells(measurement, capacity)]);
+    report.rows.push([load, count(peak), count(capacity), String(factor), ...cells(measurement, capacity)]);
     report.missed.push(...missedUnderOverload(outcome).map((text) => `${prefix}: ${text}`));
     if (note !== undefined) report.notes.push(`${prefix}: ${note}`);
   }

@@ -17,7 +17,7 @@ export interface Leadership {
 }
 
 export interface OverloadOutcome {
-  /** Successes per second; see `findCapacity`. */
+  /** Successes per second; see `findSustainedRate`. */
   readonly capacity: number;
   readonly factor: number;
   readonly hasTargets: boolean;

@@ -1,13 +1,15 @@
 // Finds the capacity of a cluster by raising the rate of calls until the cluster falls behind. Callers in a
 // loop cannot find it, because they wait for each response, and a cluster works more efficiently with more
 // calls at once.
-import { atRate, offeredRate, type Phase, type Tally } from './phase.ts';
+import { atRate, offeredRate, successRate, type Phase, type Tally } from './phase.ts';
 
 const STEP_SECONDS = 4;
 /** A step has kept up if this part of its rate has succeeded. */
 const MIN_SHARE = 0.9;
 /** The rate rises by these factors, before and after the first step that has not kept up. */
-const GROWTH = [2, 1.2];
+const GROWTH = [2, 1.2] as const;
+/** A cluster must sustain this part of the best seconds of the search. */
+const MIN_SUSTAINED_SHARE = 0.5;
 
 export interface Capacity {
   /** The most successes per second in any step. */
@@ -35,6 +37,26 @@ export async function findCapacity(warmUp: Tally, run: (phase: Phase) => Promise
     }
   }
   return { rate: best, isGeneratorLimit };
+}
+
+/**
+ * Returns the most successes per second that the cluster sustains for `seconds`. Only this rate can be
+ * compared with other phases of that length: `findCapacity` takes the best two seconds, and a shared machine
+ * can be half as fast again in those as on average. The search begins at that `peak`, and lowers the rate
+ * while that could give more successes. Throws if the cluster sustains less than half of the peak.
+ */
+export async function findSustainedRate(
+  peak: number,
+  seconds: number,
+  run: (phase: Phase) => Promise<Tally>,
+): Promise<number> {
+  const least = MIN_SUSTAINED_SHARE * peak;
+  let best = 0;
+  for (let rate = peak; rate > Math.max(best, least); rate /= GROWTH[1])
+    best = Math.max(best, successRate(await run(atRate(rate, seconds))));
+  if (best >= least) return best;
+  const rates = `${Math.round(peak)} calls per second, but sustains only ${Math.round(best)}`;
+  throw new Error(`the cluster has reached ${rates} for ${seconds} s`);
 }
 
 /** The successes per second in the second half of a phase, when the queues have filled. */
