@@ -153,7 +153,7 @@ export class ClusterLife {
         'restore-failed',
         `${report.backup} was restored instead of ${backup.key}`,
       );
-    this.#history.reported(source.#history, report);
+    this.#history.reported(source.#history, backup, report);
     await this.#work.checkOffsets();
     this.#startApplications();
   }

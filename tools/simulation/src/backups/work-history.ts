@@ -40,11 +40,20 @@ export class WorkHistory {
     this.#finished = new Set([...source.#finished, ...finished]);
   }
 
-  /** A tiered queue also owes the jobs that were uploaded after the backup, as far as the report promises. */
-  reported(source: WorkHistory, { topics }: RestoredCluster): void {
-    const ends = topics.find(({ topic }) => topic === JOBS)?.partitions;
+  /**
+   * A tiered queue also owes the jobs that were uploaded after the backup, as far as the report promises. The
+   * last offsets of a restored copy are new: they have a marker for each transaction that was committing.
+   */
+  reported(source: WorkHistory, backup: StoredBackup, { topics }: RestoredCluster): void {
+    const ends = topics
+      .find(({ topic }) => topic === JOBS)
+      ?.partitions.map(({ partition, endOffset }) => {
+        const cut = backup.partitions.find((each) => each.topic === JOBS && each.partition === partition);
+        const open = cut?.copy === undefined ? [] : cut.open;
+        return endOffset - open.filter(({ outcome }) => outcome === 'committing').length;
+      });
     const isPromised = ({ position }: Write): boolean =>
-      position !== undefined && position.offset < (ends?.[position.partition]?.endOffset ?? 0);
+      position !== undefined && position.offset < (ends?.[position.partition] ?? 0);
     this.#owed = [...this.#owed, ...source.writes.filter(isPromised).flatMap(({ ids }) => ids)];
   }
 
