@@ -1,7 +1,8 @@
 // The libraries that the shared tests control, and how to build and start their drivers.
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { build, type PluginBuild } from 'esbuild';
 import type { Settings } from './driver-protocol.ts';
 import { LibraryClient } from './library-client.ts';
 import { Program } from './program.ts';
@@ -16,11 +17,7 @@ export type ConnectLibrary = (library: Library, settings: Settings) => LibraryCl
 
 const DRIVERS = fileURLToPath(new URL('drivers', import.meta.url));
 const TYPESCRIPT = new URL('../../tools/build/register-typescript.js', import.meta.url).href;
-/** The built library starts sooner, but a planted mistake needs its sources. */
-const NODE_OPTIONS = [
-  `--import=${TYPESCRIPT}`,
-  ...(process.env['TIDEMARK_SOURCE_MUTANT'] === undefined ? [] : ['--conditions=@tidemark/source']),
-];
+const NODE_MODULES = fileURLToPath(new URL('../../node_modules', import.meta.url));
 
 const sourcesOf = (language: string): Record<string, string> =>
   Object.fromEntries(
@@ -29,6 +26,35 @@ const sourcesOf = (language: string): Record<string, string> =>
       readFileSync(join(DRIVERS, language, file), 'utf8'),
     ]),
   );
+
+function keepDependencies(plugin: PluginBuild): void {
+  plugin.onResolve({ filter: /^[^./#]/ }, ({ path }) =>
+    path.startsWith('@tidemark/') ? undefined : { path, external: true },
+  );
+}
+
+/**
+ * Returns Node's arguments for its driver. As in the published package, the library is bundled without its
+ * dependencies, because a scenario would otherwise spend most of its time on loading modules.
+ */
+async function buildNodeDriver(folder: string): Promise<string[]> {
+  const main = join(DRIVERS, 'node/main.ts');
+  // A mistake is planted while the sources load.
+  if (process.env['TIDEMARK_SOURCE_MUTANT'] !== undefined)
+    return [`--import=${TYPESCRIPT}`, '--conditions=@tidemark/source', main];
+  const outfile = join(folder, 'node.mjs');
+  await build({
+    entryPoints: [main],
+    outfile,
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node20.19',
+    plugins: [{ name: 'dependencies', setup: keepDependencies }],
+  });
+  symlinkSync(NODE_MODULES, join(folder, 'node_modules'));
+  return [outfile];
+}
 
 /** Builds the drivers of `libraries` in `folder`. The caller must close or kill each client. */
 export async function buildDrivers(
@@ -39,12 +65,12 @@ export async function buildDrivers(
   const go = libraries.includes('go')
     ? await buildProgram('go', sourcesOf('go'), join(folder, 'go'))
     : undefined;
+  const node = libraries.includes('node') ? await buildNodeDriver(folder) : [];
   const starters: Record<Library, (settings: string) => Program> = {
     asyncio: (settings) => python('asyncio', settings),
     python: (settings) => python('blocking', settings),
     go: (settings) => go!(settings),
-    node: (settings) =>
-      new Program([process.execPath, ...NODE_OPTIONS, join(DRIVERS, 'node/main.ts'), settings], folder),
+    node: (settings) => new Program([process.execPath, ...node, settings], folder),
   };
   return (library, settings) =>
     new LibraryClient(
