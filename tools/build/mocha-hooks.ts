@@ -1,8 +1,14 @@
+import { resolve } from 'node:path';
 import fc from 'fast-check';
 
 // Tests do not use the internet. With this variable, each Node process that they start first loads all
 // certificates, which takes about 80 ms.
 delete process.env['NODE_EXTRA_CA_CERTS'];
+
+// Tests start Python hundreds of times. Some images forbid it to keep compiled modules, which triples the cost
+// of a start.
+delete process.env['PYTHONDONTWRITEBYTECODE'];
+process.env['PYTHONPYCACHEPREFIX'] = resolve('node_modules/.cache/tidemark-python');
 
 // Fails the test run on unhandled promise rejections.
 process.on('unhandledRejection', (reason) => {
