@@ -216,7 +216,7 @@ describe('a cut link', () => {
       scene.cut(2, 3);
       const startMs = fixture.nowMs;
       queue.process(({ data }) => data, { concurrency: 12 });
-      expect(await Promise.all(ids.map((id) => queue.wait(id)))).to.deep.equal(ids);
+      expect(await Promise.all(ids.map((id) => queue.wait(id, { timeout: LIMIT_MS })))).to.deep.equal(ids);
       expect(fixture.nowMs - startMs).to.be.below(LIMIT_MS);
     }));
 
