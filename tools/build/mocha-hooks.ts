@@ -5,8 +5,8 @@ import fc from 'fast-check';
 // certificates, which takes about 80 ms.
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
-// Tests start Python hundreds of times. Some images forbid it to keep compiled modules, which triples the cost
-// of a start.
+// Tests start Python hundreds of times. Some images forbid it to keep compiled modules, which triples the
+// cost of a start.
 delete process.env['PYTHONDONTWRITEBYTECODE'];
 process.env['PYTHONPYCACHEPREFIX'] = resolve('node_modules/.cache/tidemark-python');
 
