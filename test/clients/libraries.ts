@@ -2,7 +2,8 @@
 import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build, type PluginBuild } from 'esbuild';
+import { build } from 'esbuild';
+import { keepDependencies } from '../keep-dependencies.ts';
 import type { Settings } from './driver-protocol.ts';
 import { LibraryClient } from './library-client.ts';
 import { Program } from './program.ts';
@@ -27,12 +28,6 @@ const sourcesOf = (language: string): Record<string, string> =>
     ]),
   );
 
-function keepDependencies(plugin: PluginBuild): void {
-  plugin.onResolve({ filter: /^[^./#]/ }, ({ path }) =>
-    path.startsWith('@tidemark/') ? undefined : { path, external: true },
-  );
-}
-
 /**
  * Returns Node's arguments for its driver. As in the published package, the library is bundled without its
  * dependencies, because a scenario would otherwise spend most of its time on loading modules.
@@ -50,7 +45,7 @@ async function buildNodeDriver(folder: string): Promise<string[]> {
     platform: 'node',
     format: 'esm',
     target: 'node20.19',
-    plugins: [{ name: 'dependencies', setup: keepDependencies }],
+    plugins: [keepDependencies],
   });
   symlinkSync(NODE_MODULES, join(folder, 'node_modules'));
   return [outfile];

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { clearInterval, setInterval } from 'node:timers';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { keepDependencies } from '../../keep-dependencies.ts';
 import { run, say } from '../compose/steps.js';
 
 export const PARTITIONS = 6;
@@ -57,16 +58,12 @@ export const startOutsideClient = (options) =>
 
 /** Returns the client's program with Tidemark's library as one module. The image has its dependencies. */
 async function bundleClient() {
-  const keepDependencies = ({ onResolve }) =>
-    onResolve({ filter: /^[^./#]/ }, ({ path }) =>
-      path.startsWith('@tidemark/') ? undefined : { path, external: true },
-    );
   const { outputFiles } = await build({
     entryPoints: [pathOf('kubernetes/client-process.js')],
     bundle: true,
     platform: 'node',
     format: 'esm',
-    plugins: [{ name: 'dependencies', setup: keepDependencies }],
+    plugins: [keepDependencies],
     // A ConfigMap holds 1 MiB.
     minify: true,
     keepNames: true,
