@@ -71,6 +71,7 @@ describe('the memory of waiting Kafka requests', () => {
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       transactionLimits: new TransactionLimits(context.clock),
+      filterResult: (result) => result,
       onDenied: ignore,
       onMalformed: fail,
       onFatal: fail,

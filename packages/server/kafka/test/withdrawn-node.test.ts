@@ -51,6 +51,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       transactionLimits: new TransactionLimits(new ManualClock()),
+      filterResult: (result) => result,
       onDenied: ignore,
       onMalformed: (cause) => reject(new Error(cause)),
       onFatal: reject,

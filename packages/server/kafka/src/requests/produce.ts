@@ -138,7 +138,7 @@ function errorCodeOf(result: ProducePartitionResponse, version: number): number 
 }
 
 /** Identifies the topic by its ID from version 13 on, and by its name before. */
-const topicOf = ({ topic, topicId }: ProducePartitionResponse, version: number): string =>
+export const topicOf = ({ topic, topicId }: ProducePartitionResponse, version: number): string =>
   version >= 13 ? topicId : topic;
 
 export function produceResponse(

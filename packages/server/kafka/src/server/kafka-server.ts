@@ -9,6 +9,7 @@ import type { ByteStream } from './byte-stream.ts';
 import { Connection } from './connection.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { SaslSession, type SaslMechanisms } from './sasl.ts';
+import { SequenceGaps } from './sequence-gaps.ts';
 import { ShareSessionCache } from './share-session-cache.ts';
 import { TransactionLimits } from './transaction-limits.ts';
 
@@ -70,12 +71,14 @@ export class KafkaServer {
   readonly #connections = new Set<Connection>();
   readonly #shareSessions = new ShareSessionCache();
   readonly #transactionLimits: TransactionLimits;
+  readonly #sequenceGaps: SequenceGaps;
   #idleTimer: Timer | undefined;
 
   constructor(service: KafkaService, options: KafkaServerOptions) {
     this.#service = service;
     this.#options = options;
     this.#transactionLimits = new TransactionLimits(service.context.clock);
+    this.#sequenceGaps = new SequenceGaps(service.context.clock);
     this.#watchIdle();
   }
 
@@ -117,6 +120,7 @@ export class KafkaServer {
       heapBytes: limits.heapBytes,
       shareSessions: this.#shareSessions,
       transactionLimits: this.#transactionLimits,
+      filterResult: this.#sequenceGaps.open(),
       sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
       caller: { principal, host, clientId: '', connection: client },
     });

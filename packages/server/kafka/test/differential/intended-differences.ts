@@ -49,6 +49,9 @@ const records: readonly IntendedDifference[] = [
     ],
   },
   {
+    text: 'Up to four batches that are out of order behind one with a retriable error get NOT_ENOUGH_REPLICAS. Kafka returns OUT_OF_ORDER_SEQUENCE_NUMBER, after which librdkafka can store a record twice.',
+  },
+  {
     text: 'A batch is rejected if it has unknown attribute bits, or a positive epoch or sequence without a producer ID. Kafka ignores these fields.',
     matches: [
       match(
