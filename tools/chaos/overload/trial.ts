@@ -110,10 +110,12 @@ export class Trial {
     const result = await work().finally(() => clearInterval(sampler));
     const after = sample();
     const logged: Record<string, number> = {};
-    for (const { level, msg } of await this.deployment.takeLog())
-      if (level !== 'info') logged[msg] = (logged[msg] ?? 0) + 1;
+    const log = await this.deployment.takeLog();
+    for (const { level, msg } of log) if (level !== 'info') logged[msg] = (logged[msg] ?? 0) + 1;
     if (after.includes(undefined)) {
       printCounts('logged', logged);
+      for (const line of log.filter(({ msg }) => msg.startsWith('the process exits')))
+        print(JSON.stringify(line));
       throw new Error(`node ${after.indexOf(undefined) + 1} has ended`);
     }
     const longestTurnMs = await this.#longestTurns();
