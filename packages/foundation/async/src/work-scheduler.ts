@@ -33,6 +33,13 @@ const BUSY_TURNS = 3;
 export const CATCH_UP_MS = 20;
 /** Long turns can have other causes, so at most this many turns in a row are spent on catching up. */
 export const MAX_CATCH_UP_TURNS = 3;
+/**
+ * An event loop accepts one connection in each iteration, so a node also catches up while connections wait,
+ * for this long in a row. The iterations become short only when the writes that have started are done.
+ */
+export const MAX_ACCEPTING_MS = 200;
+/** Replaces `TURN_MS` in those turns, because many light owners could also keep the iterations long. */
+export const ACCEPTING_TURN_MS = 2;
 /** An owner with less new work in the queue is never left out of a turn. */
 const MIN_PAUSED_QUEUE = 4;
 
@@ -122,10 +129,10 @@ export interface RefusableCall {
 
 export interface EventLoop {
   /**
-   * Runs `callback` once the pending I/O is handled, like `setImmediate`. `skippedCount` is the number of
-   * further iterations that the loop has run first, by default 0.
+   * Runs `callback` once the pending I/O is handled, like `setImmediate`. `isAccepting` is true if
+   * connections may be waiting that should be accepted ahead of other work, and false by default.
    */
-  nextTurn(callback: (skippedCount?: number) => void): void;
+  nextTurn(callback: (isAccepting?: boolean) => void): void;
   /** Runs `callback` after all pending microtasks and those that they add, but before any other event. */
   afterMicrotasks(callback: () => void): void;
   /** Returns the CPU time that the process has used, in ms. By default, it never waits for the CPU. */
@@ -168,8 +175,12 @@ export class WorkScheduler {
   #stoppedMs = 0;
   /** How many turns in a row have caught up, including this one. */
   #catchUpTurns = 0;
+  /** When the first of those turns began. */
+  #catchUpSinceMs = 0;
   /** The queues that are left out of those turns. */
   #paused: readonly FairQueue<Work>[] = [];
+  /** True if this turn makes way for connections. All work then waits, which shows whose queue is long. */
+  #isAccepting = false;
   /** How many more pieces of waiting work this turn may start. Work that they add waits for the next turn. */
   #stepsLeft = 0;
   /** The lane whose work is running, which includes its microtasks. */
@@ -227,7 +238,7 @@ export class WorkScheduler {
     const running = this.#running;
     const usedMs = nowMs - this.#runningSinceMs + this.#runningPrepaidMs;
     if (running !== undefined && running.key === lane && usedMs < RUN_MS) return true;
-    return this.#waitingCounts[priority] === 0 && this.#hasTime(nowMs);
+    return !this.#isAccepting && this.#waitingCounts[priority] === 0 && this.#hasTime(nowMs);
   }
 
   /**
@@ -318,6 +329,7 @@ export class WorkScheduler {
   }
 
   get #turnMs(): number {
+    if (this.#isAccepting) return ACCEPTING_TURN_MS;
     return this.#fullTurns < BUSY_TURNS ? TURN_MS : BUSY_TURN_MS;
   }
 
@@ -349,9 +361,9 @@ export class WorkScheduler {
     this.#loop.nextTurn(this.#beginTurn);
   }
 
-  readonly #beginTurn = (skippedCount = 0): void => {
+  readonly #beginTurn = (isAccepting = false): void => {
     if (this.#catchUpTurns === 0) this.#fullTurns = this.#isOutOfTime ? this.#fullTurns + 1 : 0;
-    this.#planCatchUp(skippedCount);
+    this.#planCatchUp(isAccepting);
     this.#isOutOfTime = false;
     this.#responseCount = 0;
     this.#turnStartMs = undefined;
@@ -363,13 +375,14 @@ export class WorkScheduler {
     else this.#waiting.clear();
   };
 
-  /**
-   * Decides whether this turn catches up. A turn that does so never waits, so the node loses no time. Skipped
-   * iterations have started no work either, so they replace such turns.
-   */
-  #planCatchUp(skippedCount: number): void {
-    const isBehind = this.#fullTurns > 0 && this.#clock.monotonicMs() - this.#stoppedMs > CATCH_UP_MS;
-    if (!isBehind || this.#catchUpTurns + skippedCount >= MAX_CATCH_UP_TURNS) this.#pause([]);
+  /** Decides whether this turn catches up. A turn that does so never waits, so the node loses no time. */
+  #planCatchUp(isAccepting: boolean): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#catchUpTurns === 0) this.#catchUpSinceMs = nowMs;
+    this.#isAccepting = isAccepting && nowMs - this.#catchUpSinceMs < MAX_ACCEPTING_MS;
+    const isBehind = this.#fullTurns > 0 && nowMs - this.#stoppedMs > CATCH_UP_MS;
+    if (this.#isAccepting) this.#pause([...this.#longestQueues(), ...this.#openingQueues()]);
+    else if (!isBehind || this.#catchUpTurns >= MAX_CATCH_UP_TURNS) this.#pause([]);
     else if (this.#catchUpTurns === 0) this.#pause(this.#longestQueues());
     this.#catchUpTurns = this.#paused.length === 0 ? 0 : this.#catchUpTurns + 1;
   }
@@ -380,6 +393,12 @@ export class WorkScheduler {
     const queues = owners.flatMap((owner) => owner.find('new') ?? []);
     const minLength = Math.max(MIN_PAUSED_QUEUE, this.#waitingCounts.new / queues.length);
     return queues.filter(({ length }) => length >= minLength);
+  }
+
+  /** A flood of connections would otherwise get the time that the longest queues give up. */
+  #openingQueues(): readonly FairQueue<Work>[] {
+    const group = this.#waiting.find(GROUPS.opening);
+    return group === undefined || group.length === 0 ? [] : [group];
   }
 
   #pause(queues: readonly FairQueue<Work>[]): void {

@@ -19,7 +19,7 @@ export class ManualLoop implements EventLoop {
   }
 
   /** Yields the callbacks of one turn. The caller runs each of them, and then its microtasks. */
-  *callbacks(): Iterable<(skippedCount?: number) => void> {
+  *callbacks(): Iterable<(isAccepting?: boolean) => void> {
     this.#thisTurn.push(...this.#nextTurn.splice(0));
     while (this.#thisTurn.length > 0) yield this.#thisTurn.shift()!;
   }

@@ -2,9 +2,11 @@
 
 import { expect } from 'chai';
 import {
+  ACCEPTING_TURN_MS,
   BUSY_TURN_MS,
   CATCH_UP_MS,
   LONG_TURN_MS,
+  MAX_ACCEPTING_MS,
   MAX_BLOCKED_MS,
   MAX_CATCH_UP_TURNS,
   MAX_QUEUE_MS,
@@ -36,10 +38,10 @@ describe('the work scheduler', () => {
   });
 
   /** Runs one turn, and returns how long it took. */
-  function turn(skippedCount = 0): number {
+  function turn(isAccepting = false): number {
     const startMs = nowMs;
     for (const callback of loop.callbacks()) {
-      callback(skippedCount);
+      callback(isAccepting);
       while (ticks.length > 0) ticks.shift()!();
     }
     return nowMs - startMs;
@@ -86,7 +88,7 @@ describe('the work scheduler', () => {
 
   it('shortens its turns while it stays behind, and takes a whole burst again afterwards', () => {
     for (let at = 0; at < 200; at++) scheduler.enqueue(HEAVY, 'new', work('a', 1));
-    expect(Array.from({ length: 5 }, turn)).to.deep.equal([
+    expect(Array.from({ length: 5 }, () => turn())).to.deep.equal([
       TURN_MS,
       TURN_MS,
       TURN_MS,
@@ -382,21 +384,54 @@ describe('the work scheduler', () => {
       expect(count(started, 'heavy')).to.equal(TURN_MS);
     });
 
-    it('does not leave out work if the event loop has skipped as many turns to accept connections', () => {
-      for (let at = 0; at < 1_000; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
-      turn();
-      nowMs += CATCH_UP_MS + 1;
-      expect(turn(MAX_CATCH_UP_TURNS)).to.equal(TURN_MS);
-      nowMs += CATCH_UP_MS + 1;
-      expect(turn(MAX_CATCH_UP_TURNS - 1)).to.equal(0);
-    });
-
     it('starts the work of the longest queue again after one short turn', () => {
       for (let at = 0; at < 1_000; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
       turn();
       nowMs += CATCH_UP_MS + 1;
       expect([turn(), turn()]).to.deep.equal([0, TURN_MS]);
     });
+  });
+
+  describe('while connections wait to be accepted', () => {
+    it('starts only the work of light owners, and the work that has begun', () => {
+      call(LIGHT, 0, Infinity, 'first');
+      turn(true);
+      for (let at = 0; at < 10; at++) call(HEAVY, 0);
+      call(LIGHT, 0);
+      for (const priority of ['urgent', 'begun', 'opening'] as const)
+        scheduler.enqueue(HEAVY, priority, work(priority, 0));
+      turn(true);
+      expect(started).to.have.members(['first', 'light', 'urgent', 'begun']);
+      turn();
+      expect([count(started, 'heavy'), count(started, 'opening')]).to.deep.equal([10, 1]);
+    });
+
+    it('keeps the turns short, however many light owners wait', () => {
+      for (let at = 0; at < 100; at++) scheduler.enqueue(flow(`owner ${at}`), 'new', work('light', 1));
+      expect([turn(true), turn()]).to.deep.equal([ACCEPTING_TURN_MS, TURN_MS]);
+    });
+
+    it('starts the handshake of a connection that has lost its address, and so its owner', () => {
+      scheduler.enqueue(flow(''), 'opening', work('handshake', 0));
+      turn(true);
+      expect(started).to.deep.equal(['handshake']);
+    });
+
+    for (const iterationMs of [1, CATCH_UP_MS + 1, MAX_ACCEPTING_MS]) {
+      it(`gives the longest queue a few turns, if an iteration takes ${iterationMs} ms`, () => {
+        for (let at = 0; at < 4_000; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
+        const pausesMs: number[] = [];
+        for (let sinceMs = nowMs; nowMs < 20 * MAX_ACCEPTING_MS; nowMs += iterationMs) {
+          const beginMs = nowMs;
+          if (turn(true) === 0) continue;
+          pausesMs.push(beginMs - sinceMs);
+          sinceMs = nowMs;
+        }
+        expect(pausesMs).to.have.length.above(3);
+        const maxMs = MAX_ACCEPTING_MS + MAX_CATCH_UP_TURNS * iterationMs;
+        for (const pauseMs of pausesMs) expect(pauseMs).to.be.within(MAX_ACCEPTING_MS, maxMs);
+      });
+    }
   });
 
   it('counts prepaid time against the turn', () => {

@@ -12,7 +12,7 @@ export {
   type DynamicConnectionLimits,
 } from './connection-acceptor.ts';
 export { FrameAssembler, LENGTH_PREFIX_BYTES, LengthPrefix } from './frame-assembler.ts';
-export { afterPendingConnections } from './pending-connections.ts';
+export { immediateWithConnections } from './pending-connections.ts';
 export { identifyPeer } from './peer/identify-peer.ts';
 export { TcpNetwork, type PeerQueueStats, type TcpNetworkOptions } from './peer/tcp-network.ts';
 export { MIN_WINDOW_BYTES, type ReceiveWindow, ReceiveWindows } from './receive-windows.ts';

@@ -10,16 +10,13 @@
 import { TokenBucket } from '@tidemark/async';
 
 interface AcceptLimits {
-  /** For how long accepting may delay one turn of other work. */
-  readonly maxDelayMs: number;
   /** How many connections in a row may be accepted ahead of other work. */
   readonly burstCount: number;
   /** How many further ones may follow in each second. */
   readonly perSecond: number;
 }
 
-/** A delay of 20 ms was too short: a slow node never caught up with a client that had 4,096 connections. */
-const LIMITS: AcceptLimits = { maxDelayMs: 40, burstCount: 6_000, perSecond: 200 };
+const LIMITS: AcceptLimits = { burstCount: 6_000, perSecond: 200 };
 
 /** All listeners of the process share this count, as they share the event loop. */
 let acceptedCount = 0;
@@ -29,11 +26,11 @@ export function countAcceptedConnection(): void {
 }
 
 /**
- * Returns a function like `setImmediate`, which skips iterations in which a connection is accepted, and tells
- * the callback their number.
+ * Returns a function like `setImmediate`. It tells the callback whether to make way for further connections,
+ * which may be waiting if one has been accepted in the meantime.
  */
-export function afterPendingConnections({ maxDelayMs, burstCount, perSecond } = LIMITS): (
-  callback: (skippedCount: number) => void,
+export function immediateWithConnections({ burstCount, perSecond } = LIMITS): (
+  callback: (isAccepting: boolean) => void,
 ) => void {
   const credit = TokenBucket.full(perSecond, (1_000 * burstCount) / perSecond, performance.now());
 
@@ -44,18 +41,7 @@ export function afterPendingConnections({ maxDelayMs, burstCount, perSecond } = 
   }
 
   return (callback) => {
-    let seenCount = acceptedCount;
-    let endMs: number | undefined;
-    let skippedCount = 0;
-    const maySkip = (nowMs: number): boolean => nowMs < (endMs ??= nowMs + maxDelayMs) && takeCredit(nowMs);
-    const check = (): void => {
-      const mayHaveMore = acceptedCount !== seenCount;
-      seenCount = acceptedCount;
-      if (mayHaveMore && maySkip(performance.now())) {
-        skippedCount += 1;
-        setImmediate(check);
-      } else callback(skippedCount);
-    };
-    setImmediate(check);
+    const seenCount = acceptedCount;
+    setImmediate(() => callback(acceptedCount !== seenCount && takeCredit(performance.now())));
   };
 }
