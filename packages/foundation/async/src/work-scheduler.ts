@@ -92,6 +92,11 @@ export const MAX_QUEUE_MS = 1_000;
  * clients, which do not send theirs.
  */
 export const MAX_BLOCKED_MS = 3_000;
+/**
+ * Such a call is refused on arrival if its queue is older than the part `age` of the time for which it may
+ * wait, and if it would wait for more than the part `wait`. That costs less than a refusal after the wait.
+ */
+const BLOCKED_PARTS = { age: 1 / 2, wait: 4 / 5 } as const;
 /** A call that has waited for this part of its timeout is not started, because it would hardly finish. */
 export const WAIT_PART = 1 / 2;
 /** An owner with less waiting work is light. Its queue is old only if the whole node has been slow. */
@@ -118,8 +123,8 @@ export interface RefusableCall {
   readonly timeoutMs: number;
   /**
    * True if the connection can bring no other call while this one waits. A wait then slows the client down at
-   * no cost, whereas a refusal frees the connection for the next call. So such a call is refused after its
-   * own wait of `MAX_BLOCKED_MS`, and not for the age of the queue. That refusal must be cheap: it does not
+   * no cost, whereas a refusal frees the connection for the next call. So such a call joins a much older
+   * queue, and is refused after its own wait of `MAX_BLOCKED_MS`. That refusal must be cheap: it does not
    * count against the turn, because the expired calls at the head of the queue could use up every turn.
    */
   readonly blocksConnection?: boolean;
@@ -149,6 +154,8 @@ interface Work {
   readonly owner: string;
   readonly priority: Priority;
   readonly sinceMs: number;
+  /** How much work was waiting in its lane when it arrived. */
+  readonly aheadCount: number;
   readonly start: (waitedMs: number) => void;
 }
 
@@ -259,12 +266,12 @@ export class WorkScheduler {
   enqueue({ owner, lane }: Flow, priority: Priority, start: (waitedMs: number) => void, waitedMs = 0): void {
     const group = groupOf(owner, priority);
     this.#waitingCounts[priority] += 1;
-    this.#waiting
+    const queue = this.#waiting
       .branch(group, QUANTUM_MS[group])
       .branch(owner, OWNER_QUANTUM_MS, OWNER_SAVED_MS)
       .branch(priority, QUANTUM_MS[priority])
-      .branch(lane, LANE_QUANTUM_MS)
-      .push({ owner, priority, sinceMs: this.#now() - waitedMs, start });
+      .branch(lane, LANE_QUANTUM_MS);
+    queue.push({ owner, priority, sinceMs: this.#now() - waitedMs, aheadCount: queue.length, start });
     this.#requestTurn();
   }
 
@@ -283,14 +290,12 @@ export class WorkScheduler {
       return;
     }
     const { timeoutMs, blocksConnection = false } = call;
-    const own = this.#waiting.find(groupOf(flow.owner, priority))?.find(flow.owner)?.find(priority);
-    const isHeavy = own !== undefined && own.length >= MIN_REFUSED_QUEUE;
-    const maxAgeMs = blocksConnection ? Infinity : Math.min(MAX_QUEUE_MS, timeoutMs * QUEUE_PART);
+    const isHeavy = this.#heavyQueue(flow, priority) !== undefined;
     const maxWaitMs = Math.min(
       timeoutMs * WAIT_PART,
       blocksConnection && isHeavy ? MAX_BLOCKED_MS : Infinity,
     );
-    if (isHeavy && this.#isFull(flow, priority, own, maxAgeMs)) this.refuse(flow, call);
+    if (this.isFull(flow, priority, call)) this.refuse(flow, call);
     else {
       this.enqueue(flow, priority, (waitedMs) => {
         if (waitedMs <= maxWaitMs) call.start(waitedMs);
@@ -300,6 +305,29 @@ export class WorkScheduler {
         }
       });
     }
+  }
+
+  /** Returns true if the owner's queue is too long or too old for such a call, so that `admit` refuses it. */
+  isFull(
+    flow: Flow,
+    priority: Priority,
+    call: Pick<RefusableCall, 'blocksConnection' | 'timeoutMs'>,
+  ): boolean {
+    const own = this.#heavyQueue(flow, priority);
+    if (own === undefined) return false;
+    const group = this.#waiting.find(groupOf(flow.owner, priority))!;
+    const lane = own.find(flow.lane);
+    const oldest = lane?.first;
+    // A lane without waiting work gets more room, but not without limit, because clients can make up lanes.
+    const maxLength = ((oldest === undefined ? 2 : 1) * MAX_WAITING) / group.branchCount;
+    if (this.#waiting.length >= MAX_WAITING && own.length >= maxLength) return true;
+    if (lane === undefined || oldest === undefined) return false;
+    const ageMs = this.#clock.monotonicMs() - oldest.sinceMs;
+    if (call.blocksConnection !== true) return ageMs > Math.min(MAX_QUEUE_MS, call.timeoutMs * QUEUE_PART);
+    const maxWaitMs = Math.min(MAX_BLOCKED_MS, call.timeoutMs * WAIT_PART);
+    // The lane has started all work that was ahead of its oldest in that time, which gives its rate.
+    const expectedMs = (ageMs * lane.length) / (oldest.aheadCount + 1);
+    return ageMs > maxWaitMs * BLOCKED_PARTS.age && expectedMs > maxWaitMs * BLOCKED_PARTS.wait;
   }
 
   /**
@@ -319,13 +347,10 @@ export class WorkScheduler {
     call.refuse();
   }
 
-  #isFull({ owner, lane }: Flow, priority: Priority, own: FairQueue<Work>, maxAgeMs: number): boolean {
-    const group = this.#waiting.find(groupOf(owner, priority))!;
-    const oldest = own.find(lane)?.first;
-    // A lane without waiting work gets more room, but not without limit, because clients can make up lanes.
-    const maxLength = ((oldest === undefined ? 2 : 1) * MAX_WAITING) / group.branchCount;
-    if (this.#waiting.length >= MAX_WAITING && own.length >= maxLength) return true;
-    return oldest !== undefined && this.#clock.monotonicMs() - oldest.sinceMs > maxAgeMs;
+  /** Returns the owner's waiting work of this priority, unless the owner is light. */
+  #heavyQueue({ owner }: Flow, priority: Priority): FairQueue<Work> | undefined {
+    const own = this.#waiting.find(groupOf(owner, priority))?.find(owner)?.find(priority);
+    return own !== undefined && own.length >= MIN_REFUSED_QUEUE ? own : undefined;
   }
 
   get #turnMs(): number {

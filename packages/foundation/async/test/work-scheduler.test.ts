@@ -263,7 +263,7 @@ describe('the work scheduler', () => {
     expect([scheduler.waitingCount, count(refused, 'other')]).to.deep.equal([4_097, 0]);
   });
 
-  it('lets a call that blocks its connection join an old queue, and refuses it only after its own wait', () => {
+  it('lets a call that blocks its connection join an older queue, and refuses it after its own wait', () => {
     const blocking = (from: Flow, name: string): void => {
       const refuse = () => refused.push(name);
       scheduler.admit(from, 'new', {
@@ -281,9 +281,30 @@ describe('the work scheduler', () => {
     blocking(HEAVY, 'new');
     nowMs += MAX_BLOCKED_MS - MAX_QUEUE_MS;
     expect(refused).to.deep.equal([]);
+    blocking(HEAVY, 'hopeless');
+    expect(refused).to.deep.equal(['hopeless']);
     drain();
-    expect(refused).to.deep.equal(['old']);
+    expect(refused).to.deep.equal(['hopeless', 'old']);
     expect(started).to.include.members(['light', 'new']);
+  });
+
+  it('keeps the queue of blocked connections long at twice its capacity, and refuses on arrival', () => {
+    const timeoutMs = 2_000;
+    const waitsMs = { started: [] as number[], refused: [] as number[] };
+    for (let offered = 0; nowMs < 20_000; turn()) {
+      for (const untilMs = nowMs; offered <= 2 * untilMs + TURN_MS; offered++) {
+        const arrivedMs = nowMs;
+        const note = (list: number[]) => arrivedMs > 5_000 && list.push(nowMs - arrivedMs);
+        const start = (): void => {
+          note(waitsMs.started);
+          nowMs += 1;
+        };
+        const refuse = () => note(waitsMs.refused);
+        scheduler.admit(HEAVY, 'new', { timeoutMs, blocksConnection: true, start, refuse });
+      }
+    }
+    expect(Math.min(...waitsMs.started)).to.be.above(timeoutMs / 3);
+    expect(new Set(waitsMs.refused)).to.deep.equal(new Set([0]));
   });
 
   it('does not spend a turn on the expired calls of blocked connections', () => {

@@ -30,6 +30,8 @@ export class OriginPolicy {
   /** The headers for the responses to each listed origin. */
   readonly #origins: ReadonlyMap<string, OutgoingHttpHeaders>;
   readonly #hostnames: ReadonlySet<string> | undefined;
+  /** Most requests have the same host as the one before, and parsing it costs a tenth of a refusal. */
+  #lastKnownHost: string | undefined;
 
   constructor({ allowedOrigins, ownHosts }: OriginOptions) {
     // Browsers send an origin in lower case, and without the default port.
@@ -41,7 +43,7 @@ export class OriginPolicy {
 
   /** Returns the headers that every response to the request needs. Throws with status 403. */
   check({ headers, host }: Exchange): OutgoingHttpHeaders {
-    if (this.#hostnames !== undefined && host !== undefined && !isKnownHost(host, this.#hostnames)) {
+    if (host !== undefined && !this.#isKnown(host)) {
       throw notAllowed(
         `this broker does not know the name ${quoted(host)}, which any web site could have pointed at it; use its IP address, or add the URL with that name to client.http.allowed.origins`,
       );
@@ -52,6 +54,13 @@ export class OriginPolicy {
     throw notAllowed(
       `the request comes from a web page of another origin (${quoted(headers.origin ?? 'unknown')}); if that page may use the cluster, add its origin to client.http.allowed.origins`,
     );
+  }
+
+  #isKnown(host: string): boolean {
+    if (this.#hostnames === undefined || host === this.#lastKnownHost) return true;
+    if (!isKnownHost(host, this.#hostnames)) return false;
+    this.#lastKnownHost = host;
+    return true;
   }
 }
 

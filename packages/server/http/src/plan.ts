@@ -20,6 +20,8 @@ export interface Plan {
 /** A method with a path that the API knows. */
 export interface Endpoint {
   readonly kind: RequestKind;
+  /** The RPC of all its plans. With it, an overloaded node can refuse a request without making a plan. */
+  readonly rpc?: string | undefined;
   /** `maxRequestBytes` is `socket.request.max.bytes`. Throws a `TidemarkError` if the request is invalid. */
   plan(exchange: Exchange, maxRequestBytes: number): Plan;
 }

@@ -9,7 +9,7 @@ import { errorReply, HttpError, invalidRequest, quoted, type RequestKind } from 
 import { EventStream } from './event-stream.ts';
 import { HandlerCalls } from './handler-calls.ts';
 import type { OriginPolicy } from './origin-policy.ts';
-import type { Plan } from './plan.ts';
+import type { Endpoint, Plan } from './plan.ts';
 import { Response } from './response.ts';
 import { findEndpoint } from './routes/router.ts';
 import type { Exchange, ExchangeListener } from './transport/exchange.ts';
@@ -118,24 +118,42 @@ export class ServedRequest implements ArrivingCall, BodyListener, ExchangeListen
   #begin(): void {
     const exchange = this.#exchange;
     exchange.listen(this);
-    try {
-      this.#plan = this.#makePlan();
-    } catch (thrown) {
-      this.#plan = this.#asError(thrown);
-    }
+    const endpoint = this.#unlessInvalid(() => this.#findEndpoint());
     const shortage = chargeCall(exchange.memory);
     if (shortage !== undefined) this.fail(shortage);
-    else if (this.#reader === undefined) this.#enterGate();
-    else this.#reader.read(exchange, this.#context.limits.beginTimeoutMs, this);
+    else if (endpoint?.rpc !== undefined && this.#context.gate.tryRefuse(this)) exchange.discardBody();
+    else {
+      if (endpoint !== undefined) this.#unlessInvalid(() => (this.#plan = this.#makePlan(endpoint)));
+      if (this.#reader === undefined) this.#enterGate();
+      else this.#reader.read(exchange, this.#context.limits.beginTimeoutMs, this);
+    }
   }
 
-  #makePlan(): Plan {
-    const [exchange, { limits, origins }] = [this.#exchange, this.#context];
+  /** If `step` throws, its error takes the place of the plan. */
+  #unlessInvalid<Result>(step: () => Result): Result | undefined {
+    try {
+      return step();
+    } catch (thrown) {
+      this.#plan = this.#asError(thrown);
+      return undefined;
+    }
+  }
+
+  /** Learns as much as the gate needs to refuse the request. */
+  #findEndpoint(): Endpoint {
+    const exchange = this.#exchange;
     if (exchange.error !== undefined) throw exchange.error;
-    this.#response.commonHeaders = origins.check(exchange);
+    this.#response.commonHeaders = this.#context.origins.check(exchange);
     const endpoint = findEndpoint(exchange);
     this.#kind = endpoint.kind;
-    const plan = endpoint.plan(exchange, limits.maxRequestBytes);
+    this.timeoutMs = timeoutMsOf(exchange, endpoint.kind);
+    this.path = endpoint.rpc ?? '';
+    return endpoint;
+  }
+
+  #makePlan(endpoint: Endpoint): Plan {
+    const exchange = this.#exchange;
+    const plan = endpoint.plan(exchange, this.#context.limits.maxRequestBytes);
     this.timeoutMs = timeoutMsOf(exchange, endpoint.kind, plan.waitMs);
     this.#reader = new RequestBody(exchange, plan.body ?? NO_BODY);
     this.path = plan.rpc;

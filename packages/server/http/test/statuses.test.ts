@@ -8,7 +8,7 @@ import {
   parseEvents,
   type HttpClient,
 } from '../../../../test/integration/http/http-client.ts';
-import { MIB, RECORDS, TestListener, type TestListenerOptions } from './test-listener.ts';
+import { MIB, post, postHead, RECORDS, TestListener, type TestListenerOptions } from './test-listener.ts';
 
 const PRODUCE = { topic: 'orders', records: [{ value: 'YQ==' }] };
 const TOKEN = Buffer.from('position');
@@ -209,3 +209,37 @@ for (const version of HTTP_VERSIONS) {
     });
   });
 }
+
+describe('an HTTP/1.1 write that meets an old queue', () => {
+  const ORIGIN = 'https://shop.example';
+  let server: TestListener;
+
+  beforeEach(async () => {
+    server = await TestListener.start({ isBusy: true, allowedOrigins: [ORIGIN] });
+    await server.client().post(RECORDS, 'first');
+    await Promise.all(Array.from({ length: 16 }, () => server.raw(post('waiting'))));
+    await until(() => server.scheduler.waitingCount === 16);
+    server.nowMs += MAX_BLOCKED_MS;
+  });
+  afterEach(() => server.stop());
+
+  it('is refused before its body, and its connection serves the next one', async () => {
+    const body = post('smuggled');
+    const connection = await server.raw(postHead(`content-length: ${body.length}`, `origin: ${ORIGIN}`));
+    await until(() => connection.statuses.length === 1);
+    expect(connection.text).to.contain(`access-control-allow-origin: ${ORIGIN}`);
+    while (!server.loop.isIdle) await server.loop.turn();
+    connection.socket.write(body + post('next'));
+    await until(() => connection.statuses.length === 2);
+    expect(connection.statuses).to.deep.equal([429, 200]);
+    expect(server.writes.slice(17).map(({ value }) => value)).to.deep.equal(['next']);
+  });
+
+  it('is not refused if another client has sent it', async () => {
+    const connection = await server.raw(postHead('content-length: 0', 'tidemark-client-id: other'));
+    await until(() => server.scheduler.waitingCount === 17);
+    while (!server.loop.isIdle) await server.loop.turn();
+    await until(() => connection.statuses.length === 1);
+    expect(connection.statuses).to.deep.equal([200]);
+  });
+});

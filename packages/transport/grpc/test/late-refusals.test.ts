@@ -5,7 +5,7 @@ import {
   MAX_REFUSAL_DELAY_MS,
   PROMPT_REFUSALS,
   REFUSAL_WINDOW_MS,
-  REFUSALS_PER_ITERATION,
+  REFUSING_MS,
 } from '../src/server/late-refusals.ts';
 
 describe('the refusals on connections with one call at a time', () => {
@@ -45,12 +45,16 @@ describe('the refusals on connections with one call at a time', () => {
   });
 
   it('let other events run between them if many are due together', async () => {
-    useUpPromptRefusals();
     const events: number[] = [];
-    for (let at = 0; at <= 2 * REFUSALS_PER_ITERATION; at++)
-      late.onArrived(1_000, () => events.push(clock.events))();
+    // Each late refusal takes a millisecond.
+    late = new LateRefusals({
+      monotonicMs: () => clock.monotonicMs() + events.length,
+      setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+    });
+    useUpPromptRefusals();
+    for (let at = 0; at <= 2 * REFUSING_MS; at++) late.onArrived(1_000, () => events.push(clock.events))();
     await clock.advance(750);
     const counts = [...new Set(events)].map((event) => events.filter((each) => each === event).length);
-    expect(counts).to.deep.equal([REFUSALS_PER_ITERATION, REFUSALS_PER_ITERATION, 1]);
+    expect(counts).to.deep.equal([REFUSING_MS, REFUSING_MS, 1]);
   });
 });

@@ -66,6 +66,7 @@ export const CONNECT_ENDPOINTS: ReadonlyMap<string, Endpoint> = new Map(
       path,
       {
         kind: 'connect',
+        rpc: path,
         plan: requestStream || responseStream ? rejectStream : (...input) => planCall(path, ...input),
       },
     ]),

@@ -22,6 +22,7 @@ export const addJob = defineRoute({
   method: 'POST',
   path: '/v1/queues/{queue}/jobs',
   kind: 'write',
+  rpc: AddJobs.path,
   doc: 'Adds one job, whose data is the body. It creates a missing queue.',
   parameters: {
     id: text(

@@ -34,6 +34,7 @@ export const writeRecord = defineRoute({
   method: 'POST',
   path: PATH,
   kind: 'write',
+  rpc: ProduceRecords.path,
   doc: 'Stores one record, whose value is the body.',
   parameters: {
     key: text('The key. Records with the same key go to the same partition, and keep their order.'),

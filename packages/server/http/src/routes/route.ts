@@ -21,6 +21,8 @@ export interface Route<P extends Parameters = Parameters> {
   /** A segment such as `{topic}` is a placeholder. */
   readonly path: string;
   readonly kind: Exclude<RequestKind, 'connect'>;
+  /** See `Endpoint.rpc`. */
+  readonly rpc?: string;
   readonly doc: string;
   readonly parameters: P;
   /** Throws a `TidemarkError` if the request is invalid. */

@@ -44,6 +44,7 @@ export function findEndpoint({ method, target }: Exchange): Endpoint {
 
 const endpointOf = (route: Route, names: readonly string[], search: string): Endpoint => ({
   kind: route.kind,
+  rpc: route.rpc,
   plan: ({ headers }, maxRequestBytes) =>
     route.plan({
       names: names.map(decodeComponent),

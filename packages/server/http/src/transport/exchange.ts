@@ -30,6 +30,8 @@ export interface Exchange extends Pick<ArrivingCall, 'connection' | 'responsePar
   listen(listener: ExchangeListener): void;
   /** Asks for the body if the client waits for that. A body that is not read is discarded. */
   openBody(): Readable;
+  /** Discards the body now instead of after the response, so that it takes no memory meanwhile. */
+  discardBody(): void;
   /** Calls `start` when the connection's earlier requests have ended. */
   whenNext(start: () => void): void;
   writeHead(status: number, headers: OutgoingHttpHeaders): void;

@@ -177,6 +177,10 @@ class Http1Exchange implements Exchange {
     return this.#request;
   }
 
+  discardBody(): void {
+    this.#request.resume();
+  }
+
   whenNext(start: () => void): void {
     this.#start = start;
     this.#carrier.advance();

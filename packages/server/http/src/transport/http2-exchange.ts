@@ -59,6 +59,10 @@ export class Http2Exchange implements Exchange {
     return this.#stream;
   }
 
+  discardBody(): void {
+    this.#stream.resume();
+  }
+
   whenNext(start: () => void): void {
     start();
   }

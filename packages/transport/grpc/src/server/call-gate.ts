@@ -189,6 +189,23 @@ export class CallGate {
     else this.admit(flow, priority, gated);
   }
 
+  /**
+   * Refuses a call without a `session` if `accept` would do so now, and returns true then. Such a connection
+   * cannot be held, so the cost of a refusal decides how many calls an overloaded node completes. A protocol
+   * should therefore ask before it does any other work for the call.
+   */
+  tryRefuse(call: ArrivingCall): boolean {
+    const { path, session, timeoutMs } = call;
+    if (session !== undefined) return false;
+    const { priority, limits } = this.#methods.get(path) ?? UNKNOWN_METHOD;
+    const flow = this.#flowOf(call);
+    const isFull =
+      limits?.isFull(flow) === true ||
+      this.scheduler.isFull(flow, priority, { timeoutMs, blocksConnection: true });
+    if (isFull) this.scheduler.refuse(flow, { refuse: this.#refusalOf(call, this.#markUsed(call)) });
+    return isFull;
+  }
+
   /** Starts a call or its request now or later. It may be refused, unless another node has forwarded it. */
   admit(flow: Flow, priority: Priority, call: RefusableCall): void {
     const { scheduler } = this;
@@ -222,12 +239,8 @@ export class CallGate {
    */
   #onlyCallOfConnection(call: ArrivingCall, start: Start): GatedCall {
     const { connection, timeoutMs } = call;
-    const isFirst = !this.#usedConnections.has(connection);
-    if (isFirst) this.#usedConnections.add(connection);
+    const isFirst = this.#markUsed(call);
     const acceptWaitMs = isFirst ? (connection.acceptWaitMs ?? 0) : 0;
-    const refuse = (): void => {
-      if (!call.isClosed) call.refuse(this.nextRefusal());
-    };
     return {
       timeoutMs: timeoutMs - acceptWaitMs,
       isStale: acceptWaitMs > timeoutMs * WAIT_PART,
@@ -235,8 +248,22 @@ export class CallGate {
       start: (waitedMs) => {
         if (!call.isClosed) start(acceptWaitMs + waitedMs);
       },
-      refuse: isFirst ? refuse : this.#late.onArrived(timeoutMs, refuse),
+      refuse: this.#refusalOf(call, isFirst),
     };
+  }
+
+  /** Returns true if the call is the first one of its connection. */
+  #markUsed({ connection }: ArrivingCall): boolean {
+    if (this.#usedConnections.has(connection)) return false;
+    this.#usedConnections.add(connection);
+    return true;
+  }
+
+  #refusalOf(call: ArrivingCall, isFirst: boolean): () => void {
+    const refuse = (): void => {
+      if (!call.isClosed) call.refuse(this.nextRefusal());
+    };
+    return isFirst ? refuse : this.#late.onArrived(call.timeoutMs, refuse);
   }
 
   #refuseAndCount(call: ArrivingCall, session: HeldSession, isUrgent: boolean): void {

@@ -16,17 +16,20 @@ export const PROMPT_REFUSALS = 20;
 const TIMEOUT_PART = 3 / 4;
 /** This limit is for the many HTTP clients that do not send their timeout. */
 export const MAX_REFUSAL_DELAY_MS = 2_000;
-/** Calls that have arrived together are due together, and each refusal brings the next call. */
-export const REFUSALS_PER_ITERATION = 50;
+/**
+ * The time for refusals in one iteration of the event loop. Calls that have arrived together are due
+ * together, and each refusal brings the next call.
+ */
+export const REFUSING_MS = 25;
 
 export class LateRefusals {
-  readonly #clock: Clock;
-  /** Each connection has at most one refusal in this queue. */
+  readonly #clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  /** The limits on connections and on their pipelined calls also limit this queue. */
   readonly #due: (() => void)[] = [];
   #windowEndMs = -Infinity;
   #windowCount = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, 'monotonicMs' | 'setTimer'>) {
     this.#clock = clock;
   }
 
@@ -52,8 +55,11 @@ export class LateRefusals {
   }
 
   readonly #sendDue = (): void => {
-    const refusals = this.#due.splice(0, REFUSALS_PER_ITERATION);
-    if (this.#due.length > 0) this.#clock.setTimer(0, this.#sendDue);
-    for (const refuse of refusals) refuse();
+    const due = this.#due;
+    const endMs = this.#clock.monotonicMs() + REFUSING_MS;
+    let sentCount = 0;
+    while (sentCount < due.length && this.#clock.monotonicMs() < endMs) due[sentCount++]!();
+    due.splice(0, sentCount);
+    if (due.length > 0) this.#clock.setTimer(0, this.#sendDue);
   };
 }
