@@ -217,8 +217,7 @@ export class ObjectCollector {
       const { key } = object;
       found.listed.add(key);
       const exists = (stored.get(key) ?? borrowedSizes.get(key)) === sizeBytes;
-      // Try twice, because the download may have been damaged in transit while the stored object is intact.
-      const content = exists ? ((await unlessDamaged(open)) ?? (await unlessDamaged(open))) : undefined;
+      const content = exists ? await unlessDamaged(open) : undefined;
       for (const each of content ?? [])
         await visit(each, storedBytes(each), each.level > 0 ? () => catalog.page(each) : undefined);
       if (content !== undefined || (!exists && (await borrowed.isExplained(key, object.endOffset)))) return;
