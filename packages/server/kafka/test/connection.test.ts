@@ -35,7 +35,7 @@ describe('a Kafka connection', () => {
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       transactionLimits: new TransactionLimits(new ManualClock()),
-      filterResult: (result) => result,
+      filterProduce: (response) => response,
       onDenied: () => undefined,
       onMalformed: (cause) => closed.push(cause),
       onFatal: (cause) => closed.push(String(cause)),

@@ -93,7 +93,7 @@ export class KafkaClient {
       fetchSessions: new FetchSessionCache(1),
       shareSessions: new ShareSessionCache(),
       transactionLimits,
-      filterResult: (result) => result,
+      filterProduce: (response) => response,
     });
     return client;
   }

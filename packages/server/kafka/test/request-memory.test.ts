@@ -71,7 +71,7 @@ describe('the memory of waiting Kafka requests', () => {
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       transactionLimits: new TransactionLimits(context.clock),
-      filterResult: (result) => result,
+      filterProduce: (response) => response,
       onDenied: ignore,
       onMalformed: fail,
       onFatal: fail,

@@ -1,4 +1,4 @@
-// librdkafka can store a record twice after OUT_OF_ORDER_SEQUENCE_NUMBER, so a refusal must not lead to it.
+// librdkafka can store a record twice after OUT_OF_ORDER_SEQUENCE_NUMBER, so no retriable error may cause it.
 
 import { expect } from 'chai';
 import { errorName } from '@tidemark/core';
@@ -10,7 +10,7 @@ import { RawClient } from './raw-client.ts';
 
 const PRODUCER_ID = 7;
 
-describe("a producer's batches behind a refused one", () => {
+describe("a producer's batches behind a failed one", () => {
   let broker: TestBroker;
   let clients: RawClient[];
 

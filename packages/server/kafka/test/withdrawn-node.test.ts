@@ -51,7 +51,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       transactionLimits: new TransactionLimits(new ManualClock()),
-      filterResult: (result) => result,
+      filterProduce: (response) => response,
       onDenied: ignore,
       onMalformed: (cause) => reject(new Error(cause)),
       onFatal: reject,

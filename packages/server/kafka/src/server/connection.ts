@@ -58,7 +58,7 @@ import { ProducerStream } from './producer-stream.ts';
 import { RequestCall } from './request-call.ts';
 import { ResponseQueue, type Header, type Slot } from './response-queue.ts';
 import type { SaslSession } from './sasl.ts';
-import type { ResultFilter } from './sequence-gaps.ts';
+import type { ProduceFilter } from './sequence-gaps.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
 import type { EndRequest, TransactionLimits } from './transaction-limits.ts';
 import { actionWhileWithdrawn } from './withdrawn-node.ts';
@@ -101,7 +101,7 @@ export interface ConnectionOptions {
   /** Shared by all connections. */
   readonly transactionLimits: TransactionLimits;
   /** See `SequenceGaps.open`. */
-  readonly filterResult: ResultFilter;
+  readonly filterProduce: ProduceFilter;
   /** Undefined if the listener does not use SASL. In that case, `caller` is the client's final identity. */
   readonly sasl: SaslSession | undefined;
   readonly caller: Caller;
@@ -442,12 +442,11 @@ export class Connection {
     this.#endCounted = undefined;
     this.#isTransactional = converted.transactionalId !== '';
     this.#producer ??= new ProducerStream(this.#options.context, this);
-    const waiting = this.#producer.receive(converted, (outcome, taken) => {
+    const waiting = this.#producer.receive(converted, (result, taken) => {
       endCounted?.();
       if (slot === undefined) return;
-      const { context, filterResult } = this.#options;
-      const results = outcome.results.map((result) => filterResult(result, header.apiVersion));
-      const response = produceResponse(context, { ...outcome, results }, header.apiVersion);
+      const { context, filterProduce } = this.#options;
+      const response = produceResponse(context, filterProduce(result, header.apiVersion), header.apiVersion);
       slot.taken = taken;
       this.#sendResponse(slot, handler, header, response);
     });

@@ -120,7 +120,7 @@ export class KafkaServer {
       heapBytes: limits.heapBytes,
       shareSessions: this.#shareSessions,
       transactionLimits: this.#transactionLimits,
-      filterResult: this.#sequenceGaps.open(),
+      filterProduce: this.#sequenceGaps.open(),
       sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
       caller: { principal, host, clientId: '', connection: client },
     });
