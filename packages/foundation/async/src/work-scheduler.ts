@@ -99,6 +99,8 @@ export const MAX_BLOCKED_MS = 3_000;
 const BLOCKED_PARTS = { age: 1 / 2, wait: 4 / 5 } as const;
 /** A call that has waited for this part of its timeout is not started, because it would hardly finish. */
 export const WAIT_PART = 1 / 2;
+/** For how long a heavy owner's call may block its connection. */
+const maxBlockedMs = (timeoutMs: number): number => Math.min(MAX_BLOCKED_MS, timeoutMs * WAIT_PART);
 /** An owner with less waiting work is light. Its queue is old only if the whole node has been slow. */
 const MIN_REFUSED_QUEUE = 16;
 /**
@@ -291,11 +293,8 @@ export class WorkScheduler {
     }
     const { timeoutMs, blocksConnection = false } = call;
     const isHeavy = this.#heavyQueue(flow, priority) !== undefined;
-    const maxWaitMs = Math.min(
-      timeoutMs * WAIT_PART,
-      blocksConnection && isHeavy ? MAX_BLOCKED_MS : Infinity,
-    );
-    if (this.isFull(flow, priority, call)) this.refuse(flow, call);
+    const maxWaitMs = blocksConnection && isHeavy ? maxBlockedMs(timeoutMs) : timeoutMs * WAIT_PART;
+    if (isHeavy && this.isFull(flow, priority, call)) this.refuse(flow, call);
     else {
       this.enqueue(flow, priority, (waitedMs) => {
         if (waitedMs <= maxWaitMs) call.start(waitedMs);
@@ -324,7 +323,7 @@ export class WorkScheduler {
     if (lane === undefined || oldest === undefined) return false;
     const ageMs = this.#clock.monotonicMs() - oldest.sinceMs;
     if (call.blocksConnection !== true) return ageMs > Math.min(MAX_QUEUE_MS, call.timeoutMs * QUEUE_PART);
-    const maxWaitMs = Math.min(MAX_BLOCKED_MS, call.timeoutMs * WAIT_PART);
+    const maxWaitMs = maxBlockedMs(call.timeoutMs);
     // The lane has started all work that was ahead of its oldest in that time, which gives its rate.
     const expectedMs = (ageMs * lane.length) / (oldest.aheadCount + 1);
     return ageMs > maxWaitMs * BLOCKED_PARTS.age && expectedMs > maxWaitMs * BLOCKED_PARTS.wait;

@@ -190,9 +190,9 @@ export class CallGate {
   }
 
   /**
-   * Refuses a call without a `session` if `accept` would do so now, and returns true then. Such a connection
-   * cannot be held, so the cost of a refusal decides how many calls an overloaded node completes. A protocol
-   * should therefore ask before it does any other work for the call.
+   * Refuses a call without a `session` if its owner has too many calls waiting or running, and returns true
+   * then. Such a connection cannot be held, so the cost of a refusal decides how many calls an overloaded
+   * node completes. A protocol should therefore ask before it does any other work for the call.
    */
   tryRefuse(call: ArrivingCall): boolean {
     const { path, session, timeoutMs } = call;
