@@ -6,6 +6,8 @@ export * from './tiering-problems.ts';
 export * from './tiering-settings.ts';
 export type * from './restore/restore-types.ts';
 export * from './restore/restore-manager.ts';
+export { downloadChecked } from './read/checked-download.ts';
+export { DamagedObjectError } from './read/read-errors.ts';
 export { isNotFound } from './read/stored-manifests.ts';
 export { BucketScanner, type Generation } from './restore/bucket-scanner.ts';
 export { inspectPartition, type InspectedPartition } from './restore/partition-inspection.ts';

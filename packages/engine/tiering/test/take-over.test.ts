@@ -83,6 +83,17 @@ describe('a take-over @extended', () => {
     expect(warnings.join()).to.include(`partition 0: ${endOffset} to 199.`);
   });
 
+  it('finishes a round and uses the newest manifest although downloads are damaged in transit', async () => {
+    const source = await lostDuringRound();
+    source.store.inject({ garblesFirstReads: true });
+    const cluster = await startBeside(source);
+    const { partitions, warnings } = await restore(cluster, { finishUploads: true });
+    expect(partitions[0]).to.include({ startOffset: 0, endOffset: 200, damage: '' });
+    expect(warnings).to.deep.equal([]);
+    expect(await cluster.consume()).to.deep.equal(range(0, 200));
+    expect(cluster.leader.remoteLogs.readErrors.counts.damaged).to.equal(0);
+  });
+
   it('names the segments of a partition that was added after the restore', async () => {
     const source = await withRemoteRecords(10);
     await source.stopNode(1);

@@ -26,6 +26,8 @@ export interface ObjectStoreFaults {
   readonly maxLateMs: number;
   /** One bit of a read is wrong. The object stays intact. */
   readonly flippedBitOneIn: number;
+  /** Two of every three reads of the same bytes have a wrong bit, each another one, and then one is right. */
+  readonly garblesFirstReads: boolean;
   /** Listings have a random order and pages of 0 to 3 entries. */
   readonly shufflesListings: boolean;
   /** Listings contain folders whose last object was deleted. */
@@ -60,6 +62,7 @@ const NO_FAULTS: ObjectStoreFaults = {
   lateWriteOneIn: 0,
   maxLateMs: 5_000,
   flippedBitOneIn: 0,
+  garblesFirstReads: false,
   shufflesListings: false,
   listsEmptyFolders: false,
 };
@@ -86,6 +89,8 @@ export class SimObjectStore {
   readonly #prng: SimPrng;
   readonly #onWrite: SimObjectStoreOptions['onWrite'];
   readonly #requests = { put: 0, get: 0, list: 0, delete: 0 };
+  /** The number of reads of each range while `garblesFirstReads` was set. */
+  readonly #readsByRange = new Map<string, number>();
   #faults = NO_FAULTS;
   #pendingWrites = 0;
 
@@ -203,6 +208,12 @@ export class SimObjectStore {
     bytes.set(object.subarray(position, position + length));
     if (this.#prng.chance(faults.flippedBitOneIn))
       bytes[this.#prng.below(length)]! ^= 1 << this.#prng.below(8);
+    if (faults.garblesFirstReads) {
+      const range = `${key} ${position} ${length}`;
+      const reads = (this.#readsByRange.get(range) ?? 0) + 1;
+      this.#readsByRange.set(range, reads);
+      bytes[length >> 1]! ^= reads % 3;
+    }
     return bytes;
   }
 

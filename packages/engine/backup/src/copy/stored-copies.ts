@@ -5,7 +5,7 @@ import { MalformedRecord } from '@tidemark/codec';
 import type { LogCopy } from '@tidemark/controller';
 import { failure, isFailure, type Failure, type ObjectStore } from '@tidemark/core';
 import { crc32cOfParts } from '@tidemark/record';
-import { decodeObject, isNotFound, listSizes } from '@tidemark/tiering';
+import { DamagedObjectError, decodeObject, downloadChecked, isNotFound, listSizes } from '@tidemark/tiering';
 import { copyIndexCodec, parentFolder, type Chunk } from './copy-format.ts';
 
 /**
@@ -13,11 +13,6 @@ import { copyIndexCodec, parentFolder, type Chunk } from './copy-format.ts';
  * largest possible batch.
  */
 const MAX_OBJECT_BYTES = 256 * 1024 * 1024;
-/**
- * How often an object that fails its checks is downloaded before it counts as damaged. The corruption may
- * have happened in transit, and a restore must not give up intact data for that.
- */
-const MAX_DOWNLOADS = 3;
 
 export interface CopyInspection {
   /**
@@ -95,10 +90,7 @@ export async function* findCopyDamage(
   }
 }
 
-/**
- * Downloads and decodes an object. If `decode` throws MalformedRecord, the download is repeated a few times
- * before the object is reported as damaged.
- */
+/** Downloads and decodes an object. `decode` must throw MalformedRecord for wrong bytes. */
 async function download<T>(
   store: ObjectStore,
   key: string,
@@ -107,13 +99,11 @@ async function download<T>(
 ): Promise<T | Failure> {
   if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES)
     return damaged(key, `is listed with ${sizeBytes} bytes`);
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return decode(await store.get(key, 0, sizeBytes));
-    } catch (cause) {
-      if (isNotFound(cause)) return damaged(key, 'is missing');
-      if (!(cause instanceof MalformedRecord)) throw cause;
-      if (attempt === MAX_DOWNLOADS) return damaged(key, cause.message);
-    }
+  try {
+    return await downloadChecked(key, () => store.get(key, 0, sizeBytes), decode);
+  } catch (cause) {
+    if (isNotFound(cause)) return damaged(key, 'is missing');
+    if (cause instanceof DamagedObjectError) return damaged(key, cause.problem.message);
+    throw cause;
   }
 }

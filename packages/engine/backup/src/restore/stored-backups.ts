@@ -1,10 +1,17 @@
 // Finds and reads backups in the bucket. A history is the folder that holds the successive backups of one
 // incarnation of a cluster. All functions reject with ObjectStoreError or TidemarkError.
 
-import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
+import type { FieldCodec } from '@tidemark/codec';
 import { HISTORY_FOLDER_PREFIX, historyOf, type MetadataImage } from '@tidemark/controller';
 import { TidemarkError, type ObjectStore } from '@tidemark/core';
-import { decodeObject, isNotFound, listFolderNames, listSizes } from '@tidemark/tiering';
+import {
+  DamagedObjectError,
+  decodeObject,
+  downloadChecked,
+  isNotFound,
+  listFolderNames,
+  listSizes,
+} from '@tidemark/tiering';
 import {
   backupManifestCodec,
   MANIFEST_NAME,
@@ -138,25 +145,32 @@ async function readObject<T>(
   prefix: string,
   { name, sizeBytes }: BackupManifest['states'][number],
 ): Promise<T> {
+  const key = prefix + name;
+  if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES)
+    throw await unusableBackup(store, prefix, `${key} has ${sizeBytes} bytes`);
   try {
-    if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES) throw new MalformedRecord(`has ${sizeBytes} bytes`);
-    const { buffer, byteOffset } = await store.get(prefix + name, 0, sizeBytes);
-    // Decode from a plain Uint8Array, because its `slice` copies the bytes, whereas `slice` of a Buffer
-    // returns a view.
-    return decodeObject(codec, new Uint8Array(buffer, byteOffset, sizeBytes));
-  } catch (cause) {
-    if (!(cause instanceof MalformedRecord) && !isNotFound(cause)) throw cause;
-    const older = (await listBackupIds(store, historyOf(prefix)))
-      .filter((each) => each < backupId(prefix))
-      .at(-1);
-    const remedy =
-      older === undefined
-        ? 'restore only the tiered topics with --topics-only'
-        : `use the previous one with --backup=${older}`;
-    const problem = cause instanceof MalformedRecord ? cause.message : 'is missing';
-    throw new TidemarkError(
-      'KAFKA_STORAGE_ERROR',
-      `${prefix}${name} ${problem}. Put the object back, or ${remedy}.`,
+    return await downloadChecked(
+      key,
+      () => store.get(key, 0, sizeBytes),
+      // Decode from a plain Uint8Array, because its `slice` copies the bytes, whereas `slice` of a Buffer
+      // returns a view.
+      ({ buffer, byteOffset }) => decodeObject(codec, new Uint8Array(buffer, byteOffset, sizeBytes)),
     );
+  } catch (cause) {
+    if (isNotFound(cause)) throw await unusableBackup(store, prefix, `${key} is missing`);
+    if (!(cause instanceof DamagedObjectError)) throw cause;
+    throw await unusableBackup(store, prefix, `${key} ${cause.problem.message}`);
   }
+}
+
+/** Returns the error for a backup with a missing or damaged object. It names the backup to use instead. */
+async function unusableBackup(store: ObjectStore, prefix: string, problem: string): Promise<TidemarkError> {
+  const older = (await listBackupIds(store, historyOf(prefix)))
+    .filter((each) => each < backupId(prefix))
+    .at(-1);
+  const remedy =
+    older === undefined
+      ? 'restore only the tiered topics with --topics-only'
+      : `use the previous one with --backup=${older}`;
+  return new TidemarkError('KAFKA_STORAGE_ERROR', `${problem}. Put the object back, or ${remedy}.`);
 }

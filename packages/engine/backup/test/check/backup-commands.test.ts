@@ -38,6 +38,14 @@ describe('the verification of a backup', () => {
       expect((await backups.verify()).problems).to.deep.equal([]);
     }));
 
+  it('names no object whose downloads are damaged only in transit @extended', () =>
+    BackedUpCluster.run(async (cluster) => {
+      await withRecords(cluster);
+      await cluster.admin.backups.create();
+      cluster.fixture.store.inject({ garblesFirstReads: true });
+      expect((await cluster.admin.backups.verify()).problems).to.deep.equal([]);
+    }));
+
   it('checks the secret, also in another cluster @extended', async () => {
     const lost = await BackedUpCluster.run(
       async (cluster) => {

@@ -3,13 +3,14 @@
 // runs.
 
 import { Semaphore } from '@tidemark/async';
+import { MalformedRecord } from '@tidemark/codec';
 import { type BufferPool, type Clock, type ObjectStore, releaseBytes, unpoolBytes } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import { joinRanges } from '../format/extents.ts';
 import type { Block } from '../format/object-formats.ts';
 import type { TransferQuota } from '../transfer-quota.ts';
+import { downloadChecked } from './checked-download.ts';
 import { DownloadCache } from './download-cache.ts';
-import { DamagedObjectError } from './read-errors.ts';
 import type { LocatedBlock } from './remote-catalog.ts';
 
 /** Consecutive blocks of one segment, which take one request. */
@@ -186,11 +187,15 @@ export class BlockCache {
 
   async #download(run: Run, blocks: readonly LocatedBlock[]): Promise<LoadedRun> {
     const { key, position, sizeBytes } = run;
-    await this.#quota.acquire(sizeBytes);
     const bytes = this.buffers.acquireUnshared(sizeBytes);
+    const download = async (): Promise<Uint8Array> => {
+      await this.#quota.acquire(sizeBytes);
+      return this.#store.get(key, position, sizeBytes, bytes);
+    };
     try {
-      await this.#store.get(key, position, sizeBytes, bytes);
-      for (const block of blocks) checkBlock(block, bytes.subarray(block.position - position));
+      await downloadChecked(key, download, () => {
+        for (const block of blocks) checkBlock(block, bytes.subarray(block.position - position));
+      });
     } catch (cause) {
       unpoolBytes(bytes);
       releaseBytes(bytes);
@@ -210,11 +215,19 @@ export class BlockCache {
   }
 }
 
-/** Throws DamagedObjectError if the block, which is at the start of `bytes`, does not match its CRC. */
-export function checkBlock(
-  { key, baseOffset, endOffset, sizeBytes, crc }: LocatedBlock,
-  bytes: Uint8Array,
-): void {
+/** Throws MalformedRecord if the block, which is at the start of `bytes`, does not match its CRC. */
+function checkBlock({ baseOffset, endOffset, sizeBytes, crc }: Block, bytes: Uint8Array): void {
   if (crc32c(bytes, 0, sizeBytes) !== crc)
-    throw new DamagedObjectError(key, `offsets ${baseOffset} to ${endOffset - 1} do not match their CRC`);
+    throw new MalformedRecord(`offsets ${baseOffset} to ${endOffset - 1} do not match their CRC`);
 }
+
+/** Downloads one block without the cache and the quota. Rejects like `downloadChecked`. */
+export const downloadBlock = (store: ObjectStore, block: LocatedBlock): Promise<Uint8Array> =>
+  downloadChecked(
+    block.key,
+    () => store.get(block.key, block.position, block.sizeBytes),
+    (bytes) => {
+      checkBlock(block, bytes);
+      return bytes;
+    },
+  );

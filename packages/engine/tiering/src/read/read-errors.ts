@@ -1,11 +1,16 @@
 // Failed downloads. Operators get the error of the store. Clients do not, because it can name the bucket, its
 // address and the credentials' ID.
 
+import type { MalformedRecord } from '@tidemark/codec';
 import { failure, ObjectStoreError, type Clock, type Failure } from '@tidemark/core';
 
+/** The stored bytes of an object fail their check. Only `downloadChecked` can tell that. */
 export class DamagedObjectError extends ObjectStoreError {
-  constructor(key: string, detail: string) {
-    super('unavailable', 'get', key, `the object is damaged: ${detail}`);
+  readonly problem: MalformedRecord;
+
+  constructor(key: string, problem: MalformedRecord) {
+    super('unavailable', 'get', key, `the object is damaged: ${problem.message}`);
+    this.problem = problem;
   }
 }
 

@@ -1,11 +1,9 @@
 // Downloads and caches manifests, pages and indexes, and finds blocks through them. All methods reject with
 // ObjectStoreError, also for damaged objects.
 
-import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
+import type { FieldCodec } from '@tidemark/codec';
 import { ObjectStoreError, type Clock, type ObjectStore } from '@tidemark/core';
-import { crc32c } from '@tidemark/record';
 import {
-  decodeObject,
   indexCodec,
   manifestCodec,
   pageCodec,
@@ -13,11 +11,8 @@ import {
   type Extent,
   type Manifest,
 } from '../format/object-formats.ts';
+import { downloadDecoded } from './checked-download.ts';
 import { DownloadCache } from './download-cache.ts';
-import { DamagedObjectError } from './read-errors.ts';
-
-/** How often an object that cannot be decoded is downloaded before the request fails. */
-const MAX_DOWNLOADS = 4;
 
 export interface ObjectReference {
   readonly key: string;
@@ -110,29 +105,8 @@ export class RemoteCatalog {
   }
 
   #load<T>(codec: FieldCodec<T>, key: string, position: number, length: number): Promise<T> {
-    const download = () => this.#download(codec, key, position, length);
+    const download = () => downloadDecoded(this.#store, codec, key, position, length);
     return this.#cache.get(key, heapBytes(length), download) as Promise<T>;
-  }
-
-  /**
-   * An object counts as damaged only if two downloads have the same wrong bytes. Damage in transit differs
-   * each time, and must not raise an alarm about an intact object.
-   */
-  async #download<T>(codec: FieldCodec<T>, key: string, position: number, length: number): Promise<T> {
-    const wrongCrcs: number[] = [];
-    while (wrongCrcs.length < MAX_DOWNLOADS) {
-      const bytes = await this.#store.get(key, position, length);
-      try {
-        return decodeObject(codec, bytes);
-      } catch (cause) {
-        if (!(cause instanceof MalformedRecord)) throw cause;
-        const crc = crc32c(bytes);
-        if (wrongCrcs.includes(crc)) throw new DamagedObjectError(key, cause.message);
-        wrongCrcs.push(crc);
-      }
-    }
-    const text = `${MAX_DOWNLOADS} downloads were damaged, each in another way; check the network and the store`;
-    throw new ObjectStoreError('unavailable', 'get', key, text);
   }
 }
 

@@ -1,11 +1,13 @@
 // Finds the manifests of a partition by listing them, for logs that the controller does not know. Functions
 // reject with ObjectStoreError.
 
-import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
+import type { FieldCodec } from '@tidemark/codec';
 import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
-import { decodeObject, manifestCodec, NewerObjectFormat, type Manifest } from '../format/object-formats.ts';
+import { manifestCodec, NewerObjectFormat, type Manifest } from '../format/object-formats.ts';
 import { folderOf, parseObjectKey } from '../format/object-keys.ts';
 import { listPages } from '../store-listing.ts';
+import { downloadDecoded } from './checked-download.ts';
+import { DamagedObjectError } from './read-errors.ts';
 import type { ObjectReference } from './remote-catalog.ts';
 
 export interface StoredManifest {
@@ -50,10 +52,10 @@ export async function manifestProblem(
 ): Promise<string | undefined> {
   if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES) return `${key} has ${sizeBytes} bytes`;
   try {
-    decodeObject(manifestCodec, await store.get(key, 0, sizeBytes));
+    await downloadDecoded(store, manifestCodec, key, 0, sizeBytes);
     return undefined;
   } catch (cause) {
-    if (cause instanceof MalformedRecord) return `${key} ${cause.message}`;
+    if (cause instanceof DamagedObjectError) return `${key} ${cause.problem.message}`;
     if (isNotFound(cause)) return undefined;
     throw cause;
   }
@@ -71,17 +73,23 @@ export async function readIfIntact<T>(
 ): Promise<T | undefined> {
   if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES) return undefined;
   try {
-    return decodeObject(codec, await store.get(key, 0, sizeBytes));
+    return await downloadDecoded(store, codec, key, 0, sizeBytes);
   } catch (cause) {
-    if (cause instanceof NewerObjectFormat)
-      throw new ObjectStoreError('rejected', 'get', key, `the object ${cause.message}. Upgrade this cluster`);
-    if (cause instanceof MalformedRecord || isNotFound(cause)) return undefined;
+    if (cause instanceof DamagedObjectError && cause.problem instanceof NewerObjectFormat) {
+      const text = `the object ${cause.problem.message}. Upgrade this cluster`;
+      throw new ObjectStoreError('rejected', 'get', key, text);
+    }
+    if (isLost(cause)) return undefined;
     throw cause;
   }
 }
 
 export const isNotFound = (cause: unknown): boolean =>
   cause instanceof ObjectStoreError && cause.code === 'not_found';
+
+/** Whether the error says that an object is missing or damaged, and not that the store has failed. */
+export const isLost = (cause: unknown): cause is ObjectStoreError =>
+  isNotFound(cause) || cause instanceof DamagedObjectError;
 
 /** Asks the store for the last byte of the object. No cache is involved. */
 export async function isStored(store: ObjectStore, { key, sizeBytes }: ObjectReference): Promise<boolean> {

@@ -1,11 +1,12 @@
 // Downloads all uploaded records of a partition, and checks them against their CRCs. Contract: it uses no
 // cache, and keeps one download in memory.
 
-import { MalformedRecord } from '@tidemark/codec';
 import type { ObjectStore } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
-import { decodeObject, indexCodec, type Extent } from '../format/object-formats.ts';
-import { firstValidManifest, isNotFound, listManifests } from '../read/stored-manifests.ts';
+import { indexCodec, type Extent } from '../format/object-formats.ts';
+import { downloadBlock } from '../read/block-cache.ts';
+import { downloadDecoded } from '../read/checked-download.ts';
+import { firstValidManifest, isLost, listManifests } from '../read/stored-manifests.ts';
 import { checkExtents } from './partition-inspection.ts';
 
 const DOWNLOAD_BYTES = 4 * 1024 * 1024;
@@ -46,19 +47,20 @@ async function isSegmentIntact(store: ObjectStore, { key, sizeBytes, indexBytes 
       position: 0,
       bytes: new Uint8Array(0),
     };
-    for (const block of decodeObject(indexCodec, await store.get(key, sizeBytes, indexBytes))) {
+    for (const block of await downloadDecoded(store, indexCodec, key, sizeBytes, indexBytes)) {
       const { position } = block;
       if (position < download.position || position + block.sizeBytes > sizeBytes) return false;
       if (position + block.sizeBytes > download.position + download.bytes.length) {
         const length = Math.max(block.sizeBytes, Math.min(DOWNLOAD_BYTES, sizeBytes - position));
         download = { position, bytes: await store.get(key, position, length) };
       }
+      // Only further downloads of the block can show whether it is damaged in the store.
       if (crc32c(download.bytes.subarray(position - download.position), 0, block.sizeBytes) !== block.crc)
-        return false;
+        await downloadBlock(store, { ...block, key });
     }
     return true;
   } catch (cause) {
-    if (cause instanceof MalformedRecord || isNotFound(cause)) return false;
+    if (isLost(cause)) return false;
     throw cause;
   }
 }

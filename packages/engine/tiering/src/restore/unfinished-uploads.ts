@@ -23,6 +23,8 @@ import {
   type ObjectName,
   type OffsetRange,
 } from '../format/object-keys.ts';
+import { downloadChecked } from '../read/checked-download.ts';
+import { DamagedObjectError } from '../read/read-errors.ts';
 import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
 import { listSizes } from '../store-listing.ts';
 import { ManifestDraft } from '../write/manifest-draft.ts';
@@ -116,37 +118,50 @@ async function listSegments(
     .sort((one, other) => one.baseOffset - other.baseOffset || other.endOffset - one.endOffset);
 }
 
-/**
- * Downloads a segment and rebuilds its manifest entry. Without a manifest, the position of the index can be
- * found only by walking through the batches. Resolves with undefined if the object is damaged.
- */
+/** Downloads a segment and rebuilds its manifest entry. Resolves with undefined if the object is damaged. */
 async function readSegment(
   store: ObjectStore,
-  { key, sizeBytes, baseOffset, endOffset }: StoredSegment,
+  segment: StoredSegment,
   uploadedMs: number,
 ): Promise<UploadedSegment | undefined> {
-  const bytes = await store.get(key, 0, sizeBytes);
+  const { key, sizeBytes } = segment;
+  try {
+    return await downloadChecked(
+      key,
+      () => store.get(key, 0, sizeBytes),
+      (bytes) => rebuildEntry(segment, bytes, uploadedMs),
+    );
+  } catch (cause) {
+    if (cause instanceof DamagedObjectError) return undefined;
+    throw cause;
+  }
+}
+
+/**
+ * Without a manifest, the position of the index can be found only by walking through the batches. Throws
+ * MalformedRecord.
+ */
+function rebuildEntry(
+  { key, sizeBytes, baseOffset, endOffset }: StoredSegment,
+  bytes: Uint8Array,
+  uploadedMs: number,
+): UploadedSegment {
   let at = 0;
   for (let next = baseOffset; next < endOffset; at += batchSizeBytes(bytes, at)) {
     if (at + BATCH_HEADER_BYTES > sizeBytes || batchSizeBytes(bytes, at) < BATCH_HEADER_BYTES)
-      return undefined;
+      throw new MalformedRecord(`has no batch at position ${at}`);
     next = batchLastOffset(bytes, at) + 1;
   }
-  try {
-    const builder = new SegmentBuilder(baseOffset);
-    for (const block of decodeObject(indexCodec, bytes.subarray(at))) {
-      const parts = [bytes.subarray(block.position, block.position + block.sizeBytes)];
-      if (crc32cOfParts(parts) !== block.crc) return undefined;
-      builder.add({
-        parts,
-        sizeBytes: block.sizeBytes,
-        nextOffset: block.endOffset as Offset,
-        aborted: block.aborted,
-      });
-    }
-    return builder.finish(key, uploadedMs).segment;
-  } catch (cause) {
-    if (cause instanceof MalformedRecord) return undefined;
-    throw cause;
+  const builder = new SegmentBuilder(baseOffset);
+  for (const block of decodeObject(indexCodec, bytes.subarray(at))) {
+    const parts = [bytes.subarray(block.position, block.position + block.sizeBytes)];
+    if (crc32cOfParts(parts) !== block.crc) throw new MalformedRecord('does not match its CRC');
+    builder.add({
+      parts,
+      sizeBytes: block.sizeBytes,
+      nextOffset: block.endOffset as Offset,
+      aborted: block.aborted,
+    });
   }
+  return builder.finish(key, uploadedMs).segment;
 }

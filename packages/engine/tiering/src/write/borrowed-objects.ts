@@ -12,15 +12,11 @@ import { fetchedBatches, type Partition } from '@tidemark/replica';
 import { joinRanges, storedBytes } from '../format/extents.ts';
 import type { Extent, Manifest } from '../format/object-formats.ts';
 import { isBelow, parseObjectKey, type OffsetRange } from '../format/object-keys.ts';
-import { checkBlock } from '../read/block-cache.ts';
-import { DamagedObjectError } from '../read/read-errors.ts';
-import { firstValidManifest, isNotFound, isStored, listManifests } from '../read/stored-manifests.ts';
+import { downloadBlock } from '../read/block-cache.ts';
+import { firstValidManifest, isLost, isNotFound, isStored, listManifests } from '../read/stored-manifests.ts';
 import { lossRemedy } from './missing-objects.ts';
 import type { KeptBatch } from './thinned-segments.ts';
 import type { WriterContext } from './writer-context.ts';
-
-const isLost = (cause: unknown): cause is ObjectStoreError =>
-  isNotFound(cause) || cause instanceof DamagedObjectError;
 
 export class BorrowedObjects {
   readonly #context: WriterContext;
@@ -70,8 +66,7 @@ export class BorrowedObjects {
     const owner = (await this.#ownerOf(extents[0]!.key))!;
     for await (const blocks of catalog.blocksIn(owner.extents, overlaps)) {
       for (const block of blocks) {
-        const bytes = await store.get(block.key, block.position, block.sizeBytes);
-        checkBlock(block, bytes);
+        const bytes = await downloadBlock(store, block);
         yield* [...fetchedBatches({ parts: [bytes] })]
           .filter((batch) => batchLastOffset(batch) >= from && batchLastOffset(batch) < to)
           .map((batch) => ({ batch, aborted: block.aborted }));
