@@ -321,7 +321,12 @@ describe('TcpNetwork', () => {
   it('sends what is queued before it closes', async () => {
     const [a, b] = (await start()).nodes;
     await sendUntilHeard(a, b, 1);
-    const arrived = new Promise((resolve) => b.onMessage(({ payload }) => resolve(payload[0])));
+    // Copies of the first message can still arrive.
+    const arrived = new Promise((resolve) =>
+      b.onMessage(({ payload }) => {
+        if (payload[0] !== 1) resolve(payload[0]);
+      }),
+    );
     a.send(b.self, new Uint8Array([2]));
     await a.close();
     expect(await arrived).to.equal(2);
