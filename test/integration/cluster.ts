@@ -36,6 +36,9 @@ const TRIES = 4;
  * Settings with which a slow or frozen broker is never fenced. A killed node is still replaced soon, because
  * its host refuses connections. The timeouts of the quorum cannot outlast a test, because it needs them after
  * a split vote and to replace a voter's disk.
+ *
+ * A broker must keep all its ports in a restart, as in a `Cluster`. Otherwise, a controller that is elected
+ * after the restart cannot tell that the previous process has ended, and waits ten minutes for its session.
  */
 export const ONLY_KILLS_FAIL_OVER: Readonly<Record<string, string>> = {
   'controller.quorum.election.timeout.ms': '3000',

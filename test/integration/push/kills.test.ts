@@ -3,12 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
-import { Admin } from '@tidemark/client/admin';
 import { freePorts } from '@tidemark/launcher';
-import { startCluster } from '@tidemark/testing';
 import { Program } from '../../clients/program.ts';
 import { until } from '../../eventually.ts';
-import { ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { ROOT } from '../docs/installed-project.ts';
 import { CLI } from '../start-server.ts';
 import { newSecret } from './push-fixture.ts';
@@ -42,8 +40,8 @@ describe('queue push under faults @extended', () => {
   });
 
   it('loses no job through kills of itself, of a broker and of its receiver', async () => {
-    const cluster = await startCluster({
-      brokers: 3,
+    const cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: {
         ...ONLY_KILLS_FAIL_OVER,
         'num.partitions': '3',
@@ -52,13 +50,12 @@ describe('queue push under faults @extended', () => {
     });
     const reservation = new AbortController();
     const ports = await freePorts(1, reservation.signal);
-    const tidemark = connect(cluster.brokers);
-    const admin = new Admin({ brokers: cluster.brokers });
+    const tidemark = connect(cluster.addresses());
+    const admin = cluster.admin();
     cleanUp.push(
       () => reservation.abort(),
-      () => cluster.stop(),
+      () => cluster.dispose(),
       () => tidemark.close(),
-      () => admin.close(),
     );
     const mails = tidemark.queue('mails', { attempts: 100, backoff: 10 });
     const added = await mails.addMany(
@@ -66,7 +63,7 @@ describe('queue push under faults @extended', () => {
     );
 
     const secret = newSecret();
-    const keyFile = join(cluster.folder, 'key');
+    const keyFile = join(cluster.node(1).server.directory, 'key');
     writeFileSync(keyFile, secret);
     const posts: { at: number; job: number; webhookId: string }[] = [];
     const responded = new Set<number>();
@@ -87,7 +84,7 @@ describe('queue push under faults @extended', () => {
         '--secret-file',
         keyFile,
         '--brokers',
-        cluster.brokers.join(),
+        cluster.addresses().join(),
         '--post-timeout',
         '1h',
         '--max-pause',
@@ -132,10 +129,10 @@ describe('queue push under faults @extended', () => {
 
       await runUntil(120 * round + 120);
       const { partitions } = await admin.topics.describe('mails');
-      const broker = cluster.broker(partitions[round]!.leaderId);
-      await broker.kill();
+      const broker = cluster.node(partitions[round]!.leaderId);
+      await broker.server.kill();
       allow(120 * round + 140);
-      await broker.restart();
+      await broker.start();
     }
     allow(Infinity);
 
