@@ -80,6 +80,8 @@ const contract: Check = {
   name: 'contract',
   title: "The libraries' contract",
   needs: CLIENT_TOOLS,
+  // It runs several clients at once, and some of its scenarios need a call to succeed within a short timeout.
+  isExclusive: true,
   run: extendedTests(
     ['topics', 'queues', 'clients', 'failover', 'metadata-version-4'].map((name) => `libraries/${name}`),
   ),
@@ -251,7 +253,11 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   outbox,
   prices,
   suite('compose', { ...DOCKER, ...programs('grpcurl', 'python3') }, /\d+ of \d+ sent, no client errors/),
-  suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
+  // The suite waits for a healthy cluster, and nodes that lack CPU time report an overload.
+  {
+    ...suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
+    isExclusive: true,
+  },
   suite('upgrade', programs('java', 'mvn'), /\d+ plain records/, /slowest acknowledgement \d+ ms/),
   // Transactions time out if the nodes lack CPU time.
   {
